@@ -18,8 +18,7 @@
  */
 import { PerformanceObserver, type PerformanceEntry } from "node:perf_hooks";
 import { parseArgs } from "node:util";
-import { loadServer, startAgent } from "../../dist/agent/index.js";
-import { loadConfig } from "../../dist/config/index.js";
+import { simWorld, type SimAgent } from "../../dist/agent/simulation/world.testkit.js";
 import { parseIp } from "../../dist/encoding/go/index.js";
 import { retransmitLimit, TransmitQueue, type GossipMember } from "../../dist/gossip/index.js";
 import { encodeTags } from "../../dist/gossip/serf/wire/index.js";
@@ -35,8 +34,8 @@ import {
 } from "../../dist/gossip/testkit.js";
 import { DEFAULT_SERVICE, ZERO_CHECK } from "../../dist/model/index.js";
 import { testMemory } from "../../dist/limits/testkit.js";
-import { noLogger, type Logger } from "../../dist/platform/index.js";
-import { ProcessLifetime, processPlatform, simPlatform } from "../../dist/platform/sim/index.js";
+import { noLogger, type Clock } from "../../dist/platform/index.js";
+import { LONG_JOB_RATE } from "../../dist/platform/sim/index.js";
 import {
   DEFAULT_QUERY,
   RpcPool,
@@ -185,37 +184,31 @@ function longestOf(long: readonly Step[]) {
   };
 }
 
-async function startComplete(name: string, host: string, flags: readonly string[]) {
-  const machine = simPlatform({ seed: `${values.seed} ${name}`, hostname: name, beside: world });
-  const life = new ProcessLifetime();
-  const own = processPlatform({ life, machine, host, clockRate: 1 });
-  // Every step of the leader reads its clock.
-  const now = own.clock.now.bind(own.clock);
-  own.clock.now = () => {
-    if (steps.leader === name) steps.isLeaders = true;
-    return now();
-  };
-  const info = (message: string) => {
-    if (message !== "cluster leadership acquired") return;
+const complete = simWorld(values.seed, {
+  beside: world,
+  longJobRate: LONG_JOB_RATE,
+  dropsLines: true,
+  skipsInvariants: true,
+  onEvent: ({ name, exitMessage }, event) => {
+    if (event === "exited") throw new Error(`${name}: ${exitMessage}`);
+    if (event !== "is leader") return;
     steps.leader = name;
     steps.elections += 1;
-  };
-  const logger: Logger = { ...noLogger, info, named: () => logger };
-  const argv = ["-data-dir=/data", `-node=${name}`, `-bind=${host}`, `-client=${host}`, ...flags];
-  const readConfig = () => loadConfig({ argv, platform: own });
-  const onFailure = (message: string) => {
-    throw new Error(`${name}: ${message}`);
-  };
-  const options = {
-    platform: own,
-    logger,
-    loaded: await readConfig(),
-    readConfig,
-    onLeave: () => {},
-    onFailure,
+  },
+});
+
+function startComplete(name: string, host: string, flags: readonly string[]): Promise<SimAgent> {
+  const clockOf = (own: Clock): Clock => {
+    // Every step of the leader reads its clock.
+    const now = own.now.bind(own);
+    own.now = () => {
+      if (steps.leader === name) steps.isLeaders = true;
+      return now();
+    };
+    return own;
   };
   expected.set(name, "passing");
-  return Object.assign(await startAgent(options), { life, name });
+  return complete.add(name, { host, flags, isServer: false, stretch: { clockOf } }).startOrThrow();
 }
 
 function poolAt(host: string) {
@@ -315,7 +308,6 @@ async function waitForCatalog(title: string) {
   }
 }
 
-await loadServer();
 const shared = new SharedMemberCache(members, clock.now());
 for (const [at, { name }] of members.entries()) await cluster.startNode(name, hostAt(at), shared);
 await clock.run(5000);
@@ -329,7 +321,7 @@ while (steps.leader === undefined) await clock.run(1000);
 await clock.until(Promise.all(cluster.nodes.map(registerService)));
 const registrationStepMs = await waitForCatalog(`${AGENTS} agents register`);
 
-let previous: Awaited<ReturnType<typeof startComplete>> | undefined;
+let previous: SimAgent | undefined;
 for (let round = 0; round < Number(values.rounds); round += 1) {
   for (let crash = 0; crash < CRASHES; crash += 1) {
     const node = nodeAt(cluster, 1 + Math.floor(world.random.float() * (cluster.nodes.length - 1)));
@@ -343,7 +335,7 @@ for (let round = 0; round < Number(values.rounds); round += 1) {
   const client = await clock.until(startComplete(name, `10.200.2.${round + 1}`, flags));
   const leaving = previous;
   if (leaving !== undefined) expected.delete(leaving.name);
-  void leaving?.leave().then(() => leaving.life.end());
+  void leaving?.leave();
   previous = client;
   await run(ROUND_MS);
 }

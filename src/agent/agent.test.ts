@@ -8,7 +8,8 @@ import { loadConfig } from "../config/index.ts";
 import { lineLogger, noLogger } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { startAgent } from "./agent.ts";
-import { startAgentCluster, startTestAgent, type TestAgent } from "./testkit.ts";
+import { startTestAgent } from "./testkit.ts";
+import { startWorld, type SimAgent } from "./simulation/world.testkit.ts";
 
 test("a reload changes the log level, and -dev writes nothing to the data directory", async () => {
   const platform = simPlatform({ seed: 1 });
@@ -88,47 +89,27 @@ test("a reload applies telemetry.prefix_filter", async () => {
       new TextEncoder().encode(`telemetry { prefix_filter = [${rules}] }`),
     );
   const argv = ["-dev", "-bind=127.0.0.1", "-config-file=/etc/a.hcl"];
-  const readConfig = () => loadConfig({ argv, platform });
   await filter('"-consul.api.http"');
-  const agent = await startAgent({
-    platform,
-    logger: noLogger,
-    loaded: await readConfig(),
-    readConfig,
-    onLeave: () => {},
-    onFailure: () => {},
-  });
-  const metrics = async (): Promise<string> => {
-    const { signal } = new AbortController();
-    const stream = await platform.network.connect({ host: "127.0.0.1", port: 8500 }, { signal });
-    stream.write("GET /v1/agent/metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-    let text = "";
-    stream.on("data", (bytes: Buffer) => (text += bytes.toString()));
-    await platform.clock.until(new Promise((resolve) => stream.once("close", resolve)));
-    return text;
-  };
-  try {
-    await metrics();
-    expect(await metrics()).not.toContain("consul.api.http");
-    await filter('"-consul.client"');
-    await agent.reload();
-    await metrics();
-    expect(await metrics()).toContain("v1_agent_metrics");
-  } finally {
-    await agent[Symbol.asyncDispose]();
-  }
+  await using running = await startTestAgent("", { platform, argv });
+  const metrics = async () => (await running.call("GET /v1/agent/metrics")).body;
+  await metrics();
+  expect(await metrics()).not.toContain("consul.api.http");
+  await filter('"-consul.client"');
+  await running.agent.reload();
+  await metrics();
+  expect(await metrics()).toContain("v1_agent_metrics");
 });
 
 test("the servers of an idle cluster with default settings stay healthy", async () => {
-  await using cluster = await startAgentCluster(3, "");
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3");
+  const { clock } = cluster;
   const leader = await cluster.leader();
   await clock.run(20_000);
   const statuses = new Set<number>();
   for (let i = 0; i < 20; i += 1) {
     await clock.run(1000);
     const path = "/v1/operator/autopilot/health";
-    statuses.add((await clock.until(leader.send({ path }, leader.host))).status);
+    statuses.add((await leader.call(`GET ${path}`)).status);
   }
   expect([...statuses]).toEqual([200]);
 });
@@ -136,14 +117,14 @@ test("the servers of an idle cluster with default settings stay healthy", async 
 test("a restarted server does not return 404 for a stored key", async () => {
   const platform = simPlatform({ seed: "again", hostname: "n1" });
   const argv = ["-server", "-bootstrap-expect=1", "-data-dir=/data", "-bind=127.0.0.1"];
-  const start = (): Promise<TestAgent> => startTestAgent("", { platform, argv });
+  const start = (): Promise<SimAgent> => startTestAgent("", { platform, argv });
   {
     await using running = await start();
     await platform.clock.until(running.put("/v1/kv/a", "x"));
   }
   await using running = await start();
   // The request waits for a leader, and is answered as soon as one is elected.
-  const { status, body } = await platform.clock.until(running.send({ path: "/v1/kv/a?raw" }));
+  const { status, body } = await running.call("GET /v1/kv/a?raw");
   expect([status, body]).toEqual([200, "x"]);
 });
 
@@ -156,12 +137,12 @@ test("a start that takes longer than the metrics interval succeeds", async () =>
   const startedAt = clock.now();
   const running = await clock.until(startTestAgent(hcl, { platform, argv }));
   expect(clock.now() - startedAt).toBeGreaterThan(10_000);
-  await clock.until(Promise.resolve(running[Symbol.asyncDispose]()));
+  await clock.until(running.stop());
 });
 
 test("a second agent on a data directory does not start until the first one has stopped", async () => {
   const platform = simPlatform({ seed: 1 });
-  const start = (host: string): Promise<TestAgent> =>
+  const start = (host: string): Promise<SimAgent> =>
     startTestAgent("", { platform, argv: ["-data-dir=/data", `-bind=${host}`, `-client=${host}`] });
   {
     await using _first = await start("127.0.0.1");
@@ -179,9 +160,8 @@ test(
     const body = "x".repeat(500_000);
     const { clock, disk } = platform;
     /** Returns the error of a write; "" if it succeeded. */
-    const write = async (agent: TestAgent, key: number): Promise<string> => {
-      const request = { method: "PUT", path: `/v1/kv/${key}`, body };
-      const response = await clock.until(agent.send(request));
+    const write = async (agent: SimAgent, key: number): Promise<string> => {
+      const response = await agent.call(`PUT /v1/kv/${key}`, body);
       return response.status === 200 ? "" : response.body;
     };
     const errors: string[] = [];

@@ -3,15 +3,7 @@
  * All run with a simulated clock and network.
  */
 import type { PermissionSource } from "../acl/index.ts";
-import { loadConfig, type ReceivedSettings } from "../config/index.ts";
 import { testConfig } from "../config/testkit.ts";
-import {
-  parseResponse,
-  readStream,
-  requestText,
-  type WireRequest,
-  type WireResponse,
-} from "../http/testkit.ts";
 import { testMemory } from "../limits/testkit.ts";
 import {
   jsonDecoder,
@@ -22,18 +14,11 @@ import {
   type ServiceDefinition,
   type ServiceNode,
 } from "../model/index.ts";
-import {
-  lineLogger,
-  noLogger,
-  parseLogLevel,
-  withDiskDeadlines,
-  type Logger,
-} from "../platform/index.ts";
+import { noLogger, type Logger } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
 import { endpointsUnderTest, query } from "../server/endpoints/testkit.ts";
 import type { ServerRules } from "../server/server-rules.ts";
-import { startAgent, type Agent } from "./agent.ts";
 import { openRegistrationStore } from "./local/disk-registration-store.ts";
 import { restoreRegistrations, type ConfiguredRegistrations } from "./local/load-registrations.ts";
 import { LocalState } from "./local/local-state.ts";
@@ -41,10 +26,7 @@ import { EMPTY_STORE, type RegistrationStore } from "./local/registration-store.
 import { createRegistrations } from "./local/registrations.ts";
 import type { NodeInfo } from "./identity/node-info.ts";
 import { NameConflict } from "./pools/name-conflict.ts";
-import { loadServer } from "./role/role.ts";
-
-// Before the simulated clock starts: loading takes real time.
-await loadServer();
+import { simWorld, type SimAgent } from "./simulation/world.testkit.ts";
 
 const blankService = jsonDecoder(ServiceSchema, { unknown: "refuse" })("{}");
 const blankCheck = jsonDecoder(CheckSchema, { unknown: "refuse" })("{}");
@@ -203,168 +185,32 @@ export async function writeFile(machine: SimPlatform, path: string, text: string
   await machine.disk.replace(path, new TextEncoder().encode(text));
 }
 
-/** A complete agent, with an HTTP client on its simulated network. */
-export interface TestAgent extends AsyncDisposable {
-  readonly agent: Agent;
-  readonly platform: SimPlatform;
-  /** The lines that the agent has logged. */
-  readonly lines: readonly string[];
-  send(request: WireRequest, host?: string): Promise<WireResponse>;
-  /**
-   * Sends a GET request to the agent, and returns the decoded body.
-   *
-   * @throws if the status is not 200
-   */
-  get(path: string): Promise<unknown>;
-  put(path: string, body?: unknown): Promise<void>;
-}
+/** The disk of the machine on which `startTestAgent` has started an agent, by its simulation. */
+const disks = new WeakMap<SimPlatform["clock"], SimPlatform["disk"]>();
 
-export async function startTestAgent(
+/**
+ * Starts a complete agent alone, with an HTTP client on its simulated network. The test owns its
+ * whole command line and its machine.
+ *
+ * @throws if the simulation already has an agent on another machine: use `simWorld` for that
+ */
+export function startTestAgent(
   hcl: string,
   {
     platform = simPlatform({ seed: "agent", hostname: "n1" }),
     argv = ["-dev", "-bind=127.0.0.1"],
-    serverRules,
+    serverRules = {},
   }: {
     readonly platform?: SimPlatform;
     readonly argv?: readonly string[];
     readonly serverRules?: Partial<ServerRules>;
   } = {},
-): Promise<TestAgent> {
-  const readConfig = (received?: ReceivedSettings) =>
-    loadConfig({ argv: [...argv, `-hcl=${hcl}`], platform: withDiskDeadlines(platform), received });
-  const loaded = await readConfig();
-  const lines: string[] = [];
-  const logger = lineLogger({
-    level: parseLogLevel(loaded.config.logLevel) ?? "info",
-    json: loaded.config.logJson,
-    write: (line) => lines.push(line),
-    clock: platform.clock,
-  });
-  const agent = await startAgent({
-    platform,
-    logger,
-    loaded,
-    readConfig,
-    onLeave: () => {},
-    onFailure: () => {},
-    serverRules,
-  });
-  const send = async (request: WireRequest, host = "127.0.0.1"): Promise<WireResponse> => {
-    const address = { host, port: agent.config.ports.http };
-    const stream = await platform.network.connect(address, {
-      signal: new AbortController().signal,
-    });
-    stream.write(Buffer.from(requestText(request), "latin1"));
-    return parseResponse(await readStream(stream));
-  };
-  const expectOk = ({ status, body }: WireResponse): string => {
-    if (status !== 200) throw new Error(`${status}: ${body}`);
-    return body;
-  };
-  return {
-    agent,
-    platform,
-    lines,
-    send,
-    get: async (path) => JSON.parse(expectOk(await send({ path }))) as unknown,
-    put: async (path, body) => {
-      const text = typeof body === "string" ? body : JSON.stringify(body ?? {});
-      expectOk(await send({ method: "PUT", path, body: text }));
-    },
-    [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose](),
-  };
-}
-
-/** Servers `s1`, `s2`, … at 10.0.0.1, 10.0.0.2, …, which join each other. */
-export interface AgentCluster extends AsyncDisposable {
-  readonly world: SimPlatform;
-  readonly agents: readonly ClusterAgent[];
-  readonly clients: readonly ClusterAgent[];
-  /** Advances the clock until all agents in `among` report the same leader. Default: all agents. */
-  leader(among?: readonly ClusterAgent[]): Promise<ClusterAgent>;
-  /** Stops an agent, and starts it again with the same disk. */
-  restart(agent: ClusterAgent): Promise<ClusterAgent>;
-  /** Starts the client agent `c1`, `c2`, … at 10.0.1.1, 10.0.1.2, …. It is not among `agents`. */
-  addClient(hcl: string): Promise<ClusterAgent>;
-}
-export interface ClusterAgent extends TestAgent {
-  readonly name: string;
-  readonly host: string;
-}
-
-const POLL_MS = 100;
-const ELECTION_TIMEOUT_MS = 120_000;
-
-export async function startAgentCluster(count: number, hcl: string): Promise<AgentCluster> {
-  const world = simPlatform({ seed: "cluster" });
-  const hosts = Array.from({ length: count }, (_, i) => `10.0.0.${i + 1}`);
-  const agents: ClusterAgent[] = [];
-  type Machine = Pick<ClusterAgent, "name" | "host" | "platform">;
-  const clients: ClusterAgent[] = [];
-  const restarts = new Map<ClusterAgent, () => Promise<ClusterAgent>>();
-  const server = ["-server", `-bootstrap-expect=${count}`];
-  const start = async (machine: Machine, text = hcl, role = server): Promise<ClusterAgent> => {
-    const { name, host, platform } = machine;
-    const running = await startTestAgent(text, {
-      platform,
-      argv: [
-        ...role,
-        "-data-dir=/data",
-        `-node=${name}`,
-        `-bind=${host}`,
-        `-client=${host}`,
-        ...hosts.map((other) => `-retry-join=${other}`),
-      ],
-    });
-    const agent = { ...running, name, host };
-    restarts.set(agent, () => start(machine, text, role));
-    return agent;
-  };
-  const createMachine = (name: string, host: string): Machine => {
-    const own = simPlatform({ seed: name, hostname: name, beside: world });
-    return { name, host, platform: { ...own, network: world.network.at(host) } };
-  };
-  for (const [i, host] of hosts.entries()) {
-    agents.push(await start(createMachine(`s${i + 1}`, host)));
+): Promise<SimAgent> {
+  if ((disks.get(platform.clock) ?? platform.disk) !== platform.disk) {
+    throw new Error("start the agents of a cluster with simWorld");
   }
-  const joined = agents.map(({ agent }) => agent.joinConfigured("lan"));
-  await world.clock.until(Promise.all(joined));
-  const { clock } = world;
-  return {
-    world,
-    agents,
-    clients,
-    leader: async (among = agents) => {
-      const end = clock.now() + ELECTION_TIMEOUT_MS;
-      while (clock.now() < end) {
-        const reported = among.map(async (agent) => {
-          const { body } = await agent.send({ path: "/v1/status/leader" }, agent.host);
-          return JSON.parse(body) as string;
-        });
-        const [first = "", ...others] = await clock.until(Promise.all(reported));
-        const leader = among.find(({ host }) => first === `${host}:8300`);
-        if (leader !== undefined && others.every((other) => other === first)) return leader;
-        await clock.run(POLL_MS);
-      }
-      throw new Error("there is no leader");
-    },
-    restart: async (agent) => {
-      await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
-      const restarted = await (restarts.get(agent)?.() ?? start(agent));
-      const list = clients.includes(agent) ? clients : agents;
-      list.splice(list.indexOf(agent), 1, restarted);
-      return restarted;
-    },
-    addClient: async (text) => {
-      const number = clients.length + 1;
-      const client = await start(createMachine(`c${number}`, `10.0.1.${number}`), text, []);
-      clients.push(client);
-      return client;
-    },
-    async [Symbol.asyncDispose]() {
-      const ended = [...clients, ...agents].map((agent) => agent[Symbol.asyncDispose]());
-      await clock.until(Promise.all(ended));
-    },
-  };
+  disks.set(platform.clock, platform.disk);
+  const world = simWorld("agent", { beside: platform, isBare: true, rulesOf: () => serverRules });
+  const spec = { hcl, platform, host: "127.0.0.1", argvOf: () => argv };
+  return world.add(platform.host.hostname, spec).startOrThrow();
 }

@@ -315,6 +315,25 @@ export function requestText({ method = "GET", path, headers = {}, body }: WireRe
   return `${head}${lines.join("")}${length}\r\n${bytes}`;
 }
 
+/**
+ * Sends a request such as `GET /v1/snapshot` to an agent with HTTP/1.0, which has no chunks. Both
+ * bodies have one character per byte. The status is 0 without a response.
+ */
+export async function exchangeBytes(
+  from: Platform["network"],
+  host: string,
+  request: string,
+  sent = "",
+) {
+  const { signal } = new AbortController();
+  const stream = await from.connect({ host, port: 8500 }, { signal });
+  const head = `${request} HTTP/1.0\r\nContent-Length: ${sent.length}\r\n\r\n`;
+  stream.write(Buffer.from(head + sent, "latin1"));
+  const [, status = 0, body = ""] =
+    /^\S+ (\d+) .*?\r\n\r\n(.*)$/s.exec(await readStream(stream)) ?? [];
+  return { status: Number(status), body };
+}
+
 /** @throws {Error} if `text` is not a complete HTTP response */
 export function parseResponse(text: string): WireResponse {
   const end = text.indexOf("\r\n\r\n");

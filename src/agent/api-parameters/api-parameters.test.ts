@@ -272,7 +272,7 @@ describe("in a cluster", { shuffle: false }, () => {
     fixture = await startParameterFixture();
   });
   afterAll(() => fixture[Symbol.asyncDispose]());
-  const until = <T>(work: Promise<T>): Promise<T> => fixture.cluster.world.clock.until(work);
+  const until = <T>(work: Promise<T>): Promise<T> => fixture.cluster.clock.until(work);
 
   function describeFailure({ sign, pattern }: Probe, without: string, changed: string): string[] {
     const isShown =
@@ -352,7 +352,7 @@ describe("in a cluster", { shuffle: false }, () => {
         Promise.all(cached.map((one) => fixture.send(one.operation, { query: "cached&leader" }))),
       );
       const others = cluster.agents.filter((agent) => agent !== leader).map(({ host }) => host);
-      cluster.world.network.links.partition([leader.host], others);
+      cluster.network.links.partition([leader.host], others);
     });
 
     test("an isolated leader fails only consistent reads", async () => {
@@ -361,7 +361,7 @@ describe("in a cluster", { shuffle: false }, () => {
 
     test("without a leader, only stale and cached reads succeed", { tags: "ci" }, async () => {
       // The queries that refresh the cache have ended by then.
-      await fixture.cluster.world.clock.run(11 * 60_000);
+      await fixture.cluster.clock.run(11 * 60_000);
       expect(await probeAll(COMMON.leaderless)).toEqual([]);
     });
   });

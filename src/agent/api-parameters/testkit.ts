@@ -3,7 +3,7 @@
  * API.
  */
 import { ROUTES } from "../../http/routes/routes.ts";
-import { startAgentCluster, type AgentCluster, type ClusterAgent } from "../testkit.ts";
+import { startWorld, type SimWorld, type SimAgent } from "../simulation/world.testkit.ts";
 
 // Before the simulated clock starts: loading takes real time.
 await Promise.all([
@@ -107,8 +107,8 @@ export interface Variation {
 }
 
 export interface ParameterFixture extends AsyncDisposable {
-  readonly cluster: AgentCluster;
-  readonly leader: ClusterAgent;
+  readonly cluster: SimWorld;
+  readonly leader: SimAgent;
   /**
    * Sends a request to the first leader. Returns `<status> after <virtual seconds>s`, a line for
    * each header, and the body.
@@ -123,8 +123,8 @@ export interface ParameterFixture extends AsyncDisposable {
 }
 
 export async function startParameterFixture(): Promise<ParameterFixture> {
-  const cluster = await startAgentCluster(3, SETTINGS);
-  const { clock } = cluster.world;
+  const cluster = await startWorld("s1 s2 s3", { hcl: SETTINGS });
+  const { clock } = cluster;
   const leader = await cluster.leader();
   await clock.run(5000);
   const ids = new Map<string, string>();
@@ -133,7 +133,7 @@ export async function startParameterFixture(): Promise<ParameterFixture> {
   const exchange = (line: string, value: unknown, headers: Record<string, string>) => {
     const [method = "", path = ""] = fill(line).split(" ");
     const body = method === "GET" || value === undefined ? "" : fill(JSON.stringify(value));
-    return leader.send({ method, path, headers, body }, leader.host);
+    return leader.send({ method, path, headers, body });
   };
   const fixture: ParameterFixture = {
     cluster,

@@ -4,10 +4,11 @@
  * @module-tag ci
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { DAMAGE_KINDS, simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
+import { DAMAGE_KINDS, type SimPlatform } from "../../platform/sim/index.ts";
 import { pemOf, signJwt } from "../../server/login/testkit.ts";
 import { pem } from "../../tls/testkit.ts";
-import { readText, startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { readText, writeFile } from "../testkit.ts";
+import { simWorld, type SimWorld, type SimAgent } from "../simulation/world.testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "./index.ts";
 import "../../server/ca/index.ts";
@@ -16,23 +17,16 @@ import "../../server/login/index.ts";
 const SERVER = "10.0.0.1";
 const CLIENT = "10.0.0.2";
 const MANAGEMENT = "11111111-2222-4333-8444-555555555555";
-const AS_MANAGER = { headers: { "X-Consul-Token": MANAGEMENT } };
 const FILE = "/data/auto-config.json";
 const LEAF_LIFE_MS = 72 * 3_600_000;
 
-let world: SimPlatform;
-let machines: Readonly<Record<string, SimPlatform>>;
-let running: TestAgent[];
+let world: SimWorld;
+let machines: Readonly<Record<"server" | "client", SimPlatform>>;
 beforeEach(async () => {
-  world = simPlatform({ seed: 1 });
+  world = simWorld(1, { token: MANAGEMENT });
   // The certificates in testdata/ are not valid before.
   world.clock.jumpWall(400 * 86_400_000);
-  running = [];
-  const machine = (host: string): SimPlatform => {
-    const own = simPlatform({ seed: host, hostname: `n${host.at(-1)}`, beside: world });
-    return { ...own, network: world.network.at(host) };
-  };
-  machines = { [SERVER]: machine(SERVER), [CLIENT]: machine(CLIENT) };
+  machines = { server: world.machine(SERVER, "n1"), client: world.machine(CLIENT, "n2") };
   for (const platform of Object.values(machines)) {
     for (const file of ["ca.pem", "server.pem", "server.key"]) {
       await writeFile(platform, `/tls/${file}`, pem(file));
@@ -40,20 +34,11 @@ beforeEach(async () => {
   }
   const iat = Math.floor(world.clock.wallMs() / 1000);
   const claims = { node: "n2", iat, exp: iat + 1_000_000 };
-  await writeFile(clientMachine(), "/jwt", `${signJwt(claims)}\n`);
+  await writeFile(machines.client, "/jwt", `${signJwt(claims)}\n`);
 });
-afterEach(async () => {
-  for (const agent of running) await stop(agent);
-});
+afterEach(() => world[Symbol.asyncDispose]());
 
-const clientMachine = (): SimPlatform => machines[CLIENT] as SimPlatform;
-
-function start(host: string, hcl: string, ...flags: readonly string[]): Promise<TestAgent> {
-  const argv = ["-data-dir=/data", `-bind=${host}`, `-client=${host}`, ...flags];
-  return startTestAgent(hcl, { platform: machines[host] as SimPlatform, argv });
-}
-
-async function startServer(): Promise<TestAgent> {
+async function startServer(): Promise<SimAgent> {
   const hcl = `
     ca_file = "/tls/ca.pem" cert_file = "/tls/server.pem" key_file = "/tls/server.key"
     verify_incoming = true verify_outgoing = true encrypt = "${Buffer.alloc(16, 1).toString("base64")}"
@@ -63,35 +48,30 @@ async function startServer(): Promise<TestAgent> {
       claim_mappings { node = "node" }
       claim_assertions = ["value.node == \\"$\{node}\\""]
     } } }`;
-  const server = await world.clock.until(start(SERVER, hcl, "-server", "-bootstrap"), 60_000);
-  running.push(server);
-  return server;
+  const spec = { hcl, host: SERVER, platform: machines.server, flags: ["-bootstrap"] };
+  return world.clock.until(world.add("n1", spec).startOrThrow(), 60_000);
 }
 
-const startClient = (): Promise<TestAgent> =>
-  start(
-    CLIENT,
-    `ca_file = "/tls/ca.pem" verify_outgoing = true
-     auto_config { enabled = true intro_token_file = "/jwt" server_addresses = ["${SERVER}"] }`,
-  );
-
-async function stop(agent: TestAgent): Promise<void> {
-  running = running.filter((one) => one !== agent);
-  await world.clock.until(agent[Symbol.asyncDispose]() as Promise<void>);
+function startClient(): Promise<SimAgent> {
+  const hcl = `ca_file = "/tls/ca.pem" verify_outgoing = true
+    auto_config { enabled = true intro_token_file = "/jwt" server_addresses = ["${SERVER}"] }`;
+  const spec = { hcl, host: CLIENT, platform: machines.client, isServer: false };
+  return world.add("n2", spec).startOrThrow();
 }
+
+const stop = (agent: SimAgent): Promise<void> => world.clock.until(agent.stop());
 
 /**
  * Waits until the servers have registered the client, which needs its token and its certificate.
  */
-async function expectRegistered(server: TestAgent): Promise<void> {
+async function expectRegistered(server: SimAgent): Promise<void> {
   await world.clock.run(40_000);
-  const request = { path: "/v1/catalog/node/n2", ...AS_MANAGER };
-  const { body } = await world.clock.until(server.send(request, SERVER));
+  const { body } = await server.call("GET /v1/catalog/node/n2");
   expect(body).toContain(`"Address":"${CLIENT}"`);
 }
 
 const storedCertificate = async (): Promise<string> =>
-  (JSON.parse(await readText(clientMachine(), FILE)) as { Certificate: { CertPEM: string } })
+  (JSON.parse(await readText(machines.client, FILE)) as { Certificate: { CertPEM: string } })
     .Certificate.CertPEM;
 
 test("waits for a server, joins with the received settings, and starts again while no server responds", async () => {
@@ -109,7 +89,6 @@ test("waits for a server, joins with the received settings, and starts again whi
   await stop(server);
 
   const restarted = await world.clock.until(startClient());
-  running.push(restarted);
   expect(restarted.agent.config.tokens.agent).toBe(secret);
   await expectRegistered(await startServer());
 });
@@ -121,8 +100,7 @@ test("renews its certificate with its token, and after it has expired with the J
   const { agent } = client.agent.config.tokens;
   const first = await storedCertificate();
   const body = '{"Provider":"consul","Config":{"PrivateKeyType":"ec","PrivateKeyBits":384}}';
-  const request = { method: "PUT", path: "/v1/connect/ca/configuration", body, ...AS_MANAGER };
-  expect((await world.clock.until(server.send(request, SERVER))).status).toBe(200);
+  await server.json("PUT /v1/connect/ca/configuration", body);
   await world.clock.run(40_000);
   const second = await storedCertificate();
   expect(second).not.toBe(first);
@@ -131,7 +109,6 @@ test("renews its certificate with its token, and after it has expired with the J
 
   world.clock.jumpWall(LEAF_LIFE_MS);
   const restarted = await world.clock.until(startClient());
-  running.push(restarted);
   await expectRegistered(server);
   expect(await storedCertificate()).not.toBe(second);
   // The servers have sent another token too.
@@ -142,20 +119,19 @@ test("requests its configuration again if the stored one is that of another node
   await startServer();
   const client = await world.clock.until(startClient(), 60_000);
   await stop(client);
-  const stored = (await readText(clientMachine(), FILE)).trimEnd();
-  await writeFile(clientMachine(), FILE, stored.replace('"NodeName": "n2"', '"NodeName": "n3"'));
+  const stored = (await readText(machines.client, FILE)).trimEnd();
+  await writeFile(machines.client, FILE, stored.replace('"NodeName": "n2"', '"NodeName": "n3"'));
   const restarted = await world.clock.until(startClient(), 60_000);
-  running.push(restarted);
   expect(restarted.lines.join("\n")).toContain("it belongs to another node");
-  expect(await readText(clientMachine(), FILE)).toContain('"NodeName": "n2"');
+  expect(await readText(machines.client, FILE)).toContain('"NodeName": "n2"');
 });
 
 test("requests its configuration again after each kind of damage to the stored one", async () => {
   await startServer();
   await stop(await world.clock.until(startClient(), 60_000));
   for (const kind of DAMAGE_KINDS) {
-    const offset = (await readText(clientMachine(), FILE)).search(/(?<="Agent": "[a-f]*)\d/);
-    clientMachine().disk.damage(FILE, { kind, offset, bit: 0, sizeBytes: 512 });
+    const offset = (await readText(machines.client, FILE)).search(/(?<="Agent": "[a-f]*)\d/);
+    machines.client.disk.damage(FILE, { kind, offset, bit: 0, sizeBytes: 512 });
     const client = await world.clock.until(startClient(), 60_000);
     await stop(client);
     expect(client.lines.join("\n"), kind).not.toContain("read persisted configuration");
@@ -166,10 +142,9 @@ test("requests its configuration again after each kind of damage to the stored o
 test("does not trust a stored authority that is no longer in its ca_file", async () => {
   await startServer();
   await stop(await world.clock.until(startClient(), 60_000));
-  await writeFile(clientMachine(), "/tls/ca.pem", pem("other-ca.pem"));
+  await writeFile(machines.client, "/tls/ca.pem", pem("other-ca.pem"));
 
   const client = await world.clock.until(startClient());
-  running.push(client);
   await world.clock.run(40_000);
   expect(client.lines.join("\n")).toContain("certificate signed by unknown authority");
 });
@@ -177,12 +152,10 @@ test("does not trust a stored authority that is no longer in its ca_file", async
 test("renews its certificate while its disk hangs", async () => {
   const server = await startServer();
   const client = await world.clock.until(startClient(), 60_000);
-  running.push(client);
   await expectRegistered(server);
-  using _hang = clientMachine().disk.hang();
+  using _hang = machines.client.disk.hang();
   const body = '{"Provider":"consul","Config":{"PrivateKeyType":"ec","PrivateKeyBits":384}}';
-  const request = { method: "PUT", path: "/v1/connect/ca/configuration", body, ...AS_MANAGER };
-  expect((await world.clock.until(server.send(request, SERVER))).status).toBe(200);
+  await server.json("PUT /v1/connect/ca/configuration", body);
   await world.clock.run(60_000);
   expect(client.lines.join("\n")).toContain("TLS certificate renewed");
 });

@@ -5,7 +5,8 @@ import { AGENT_TASK_QUERY, ZERO_AGENT_TASK } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AgentTasks } from "./agent-tasks.ts";
-import { localAgentUnderTest, startAgentCluster, type ClusterAgent } from "../testkit.ts";
+import { localAgentUnderTest } from "../testkit.ts";
+import { startWorld, type SimAgent } from "../simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const OF_WEB = "22222222-2222-4333-8444-555555555555";
@@ -13,21 +14,17 @@ const ACLS = `acl { enabled = true default_policy = "deny" tokens { master = "${
 
 /** Three servers. The second one, which does not lead, has the services web and db. */
 async function setUp() {
-  const cluster = await startAgentCluster(3, ACLS);
+  const cluster = await startWorld("s1 s2 s3", { hcl: ACLS });
   const leader = await cluster.leader();
-  const [owner, other] = cluster.agents.filter((agent) => agent !== leader) as [
-    ClusterAgent,
-    ClusterAgent,
+  const [owner, other] = cluster.servers.filter((agent) => agent !== leader) as [
+    SimAgent,
+    SimAgent,
   ];
-  const send = async (agent: ClusterAgent, path: string, body?: object, token = ROOT) => {
-    const headers = { "X-Consul-Token": token };
-    const method = body === undefined ? "GET" : "PUT";
-    const request = { method, path: `/v1/${path}`, headers, body: JSON.stringify(body ?? {}) };
-    return cluster.world.clock.until(agent.send(request, agent.host));
-  };
+  const send = (agent: SimAgent, path: string, body?: object, token = ROOT) =>
+    agent.call(`${body === undefined ? "GET" : "PUT"} /v1/${path}`, body, token);
   const Rules = 'service "web" { policy = "write" } node_prefix "" { policy = "read" }';
   while ((await send(leader, "acl/policy", { Name: "web", Rules })).status !== 200) {
-    await cluster.world.clock.run(100);
+    await cluster.clock.run(100);
   }
   await send(leader, "acl/token", { SecretID: OF_WEB, Policies: [{ Name: "web" }] });
   for (const Name of ["web", "db"]) await send(owner, "agent/service/register", { Name });
@@ -73,10 +70,10 @@ test(
     expect(await catalog()).toBe("_node_maintenance=disk db web");
     expect(await change({ Action: "deregister", ServiceID: "web" })).toMatchObject(done);
     // The agent would register the service again if only the catalog had changed.
-    await cluster.world.clock.run(5 * 60_000);
+    await cluster.clock.run(5 * 60_000);
     expect(await catalog()).toBe("_node_maintenance=disk db");
 
-    await cluster.world.clock.until(Promise.resolve(owner[Symbol.asyncDispose]()));
+    await cluster.clock.until(owner.stop());
     const failed = await change({ Action: "deregister", ServiceID: "db" }, ROOT);
     expect(failed).toMatchObject({ status: 500 });
     expect(failed.body).toContain(`The agent on ${owner.name} does not accept changes`);

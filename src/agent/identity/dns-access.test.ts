@@ -30,13 +30,8 @@ test("after the policy of DNS is deleted, the agent warns, and ?explain=dns name
   await using agent = await startTestAgent(`node_name = "n1"
     acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" dns = "${DNS}" } }`);
   const { clock } = agent.platform;
-  const send = async <T>(request: string, body?: object, token = ROOT): Promise<T> => {
-    const [method = "", path = ""] = request.split(" ");
-    const sent = { method, path: `/v1/${path}`, headers: { "X-Consul-Token": token } };
-    const response = await clock.until(agent.send({ ...sent, body: JSON.stringify(body) ?? "" }));
-    expect(response.status, response.body).toBe(200);
-    return JSON.parse(response.body || "null") as T;
-  };
+  const send = <T>(request: string, body?: object, token = ROOT) =>
+    agent.json<T>(request.replace(" ", " /v1/"), body, token);
   type Explained = { Instances: unknown[]; Excluded: { Reasons: { Error: string }[] }[] };
   const explain = async (token = ROOT) => {
     const found = await send<Explained>("GET health/service/web?explain=dns", undefined, token);

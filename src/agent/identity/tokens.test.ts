@@ -75,11 +75,8 @@ async function startAclAgent({
     platform,
     argv: ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1", ...argv],
   });
-  const call = async (method: string, path: string, token = "", body?: object) => {
-    const text = body === undefined ? {} : { body: JSON.stringify(body) };
-    const request = { method, path, headers: { "X-Consul-Token": token }, ...text };
-    return platform.clock.until(agent.send(request));
-  };
+  const call = (method: string, path: string, token = "", body?: object) =>
+    agent.call(`${method} ${path}`, body, token);
   while ((await call("GET", "/v1/status/leader")).body === '""') await platform.clock.run(100);
   /** Creates a token with these rules. */
   const create = async (SecretID: string, Rules: string): Promise<string> => {
@@ -94,7 +91,14 @@ async function startAclAgent({
     const { status } = await call("PUT", `/v1/agent/token/${slot}`, "root", { Token });
     expect(status).toBe(200);
   };
-  return { ...agent, platform, call, create, setToken };
+  return {
+    platform,
+    lines: agent.lines,
+    call,
+    create,
+    setToken,
+    [Symbol.asyncDispose]: () => agent.stop(),
+  };
 }
 const READER = "11111111-0000-4000-8000-000000000001";
 const WRITER = "22222222-0000-4000-8000-000000000001";
@@ -425,11 +429,8 @@ test.each(["acl-tokens.json", "serf/local.keyring"])(
 
 test("a check for an unknown service gets 404 also without permissions, as in Consul", async () => {
   await using agent = await startTestAgent('acl { enabled = true default_policy = "deny" }');
-  const register = async (check: object) => {
-    const body = JSON.stringify({ Name: "c", TTL: "10s", ...check });
-    const sending = agent.send({ method: "PUT", path: "/v1/agent/check/register", body });
-    return await agent.platform.clock.until(sending);
-  };
+  const register = (check: object) =>
+    agent.call("PUT /v1/agent/check/register", { Name: "c", TTL: "10s", ...check });
   const missing = { status: 404, body: 'ServiceID "web" does not exist' };
   expect(await register({ ServiceID: "web" })).toMatchObject(missing);
   expect((await register({})).status).toBe(403);

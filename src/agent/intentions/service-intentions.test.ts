@@ -1,14 +1,13 @@
 /** Intentions in both forms, over the HTTP API of a complete agent. */
 import { describe, expect, test } from "vitest";
 import { TAGS_OF_CONSUL_18 } from "../../server/consul-1.8-testkit.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 
 const ENTRY = "/v1/config/service-intentions/web";
 const EXACT = "/v1/connect/intentions/exact?destination=web&source=";
-const put = async (agent: TestAgent, path: string, body: object) => {
-  const response = await agent.send({ method: "PUT", path, body: JSON.stringify(body) });
-  return response.body.trim();
-};
+const put = async (agent: SimAgent, path: string, body: object) =>
+  (await agent.request(`PUT ${path}`, body)).body.trim();
 const intentions = (...Sources: object[]) => ({ Kind: "service-intentions", Name: "web", Sources });
 const API = { Name: "api", Action: "allow" };
 const DB = { Name: "db", Action: "deny" };

@@ -5,9 +5,10 @@
 import { expect, test } from "vitest";
 import { DEFAULT_SERVICE, ZERO_CHECK, type HealthCheck } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
 import { ExposedChecks } from "./exposed-checks.ts";
 import { LocalState } from "./local-state.ts";
+import { startWorld, type SimAgent } from "../simulation/world.testkit.ts";
 
 const httpCheck = (CheckID: string, HTTP = "http://127.0.0.1:80/health") => ({
   CheckID,
@@ -17,9 +18,9 @@ const httpCheck = (CheckID: string, HTTP = "http://127.0.0.1:80/health") => ({
 });
 const EXPOSING = { SidecarService: { Proxy: { Expose: { Checks: true } } } };
 
-const register = (agent: TestAgent, body: object) => agent.put("/v1/agent/service/register", body);
+const register = (agent: SimAgent, body: object) => agent.put("/v1/agent/service/register", body);
 
-async function portsOf(agent: TestAgent): Promise<Record<string, number>> {
+async function portsOf(agent: SimAgent): Promise<Record<string, number>> {
   await agent.platform.clock.settle();
   const checks = (await agent.get("/v1/agent/checks")) as Record<string, HealthCheck>;
   const ofWeb = Object.values(checks).filter(({ ServiceName }) => ServiceName === "web");
@@ -83,13 +84,11 @@ test("a proxy does not expose the checks of a service with another name", async 
 });
 
 test("checks keep their ports after a restart of the agent, and a new check gets another one", async () => {
-  await using cluster = await startAgentCluster(1, "");
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1");
+  const { clock } = cluster;
   const send = async (path: string, body?: object): Promise<string> => {
     const agent = await cluster.leader();
-    const request =
-      body === undefined ? { path } : { method: "PUT", path, body: JSON.stringify(body) };
-    return (await clock.until(agent.send(request, agent.host))).body;
+    return (await agent.call(`${body === undefined ? "GET" : "PUT"} ${path}`, body)).body;
   };
   const add = (Name: string) =>
     send("/v1/agent/service/register", {

@@ -9,16 +9,17 @@ import { DEFAULT_SERVICE, ServiceConfig, type ServiceNode } from "../../model/in
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
 import { LocalState } from "./local-state.ts";
 import { ProxySettings, type ProxySettingsOptions } from "./proxy-settings.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 
 const WEB = { Name: "web", Port: 80, Connect: { SidecarService: {} } };
 const DEFAULTS = { Kind: "service-defaults", Name: "web" };
 
-const register = (agent: TestAgent, body: object) => agent.put("/v1/agent/service/register", body);
+const register = (agent: SimAgent, body: object) => agent.put("/v1/agent/service/register", body);
 
-async function protocols(agent: TestAgent): Promise<{ agent: unknown; catalog: unknown }> {
+async function protocols(agent: SimAgent): Promise<{ agent: unknown; catalog: unknown }> {
   const path = "web-sidecar-proxy";
   const { Proxy } = (await agent.get(`/v1/agent/service/${path}`)) as {
     Proxy: ServiceNode["ServiceProxy"];
@@ -92,7 +93,7 @@ test("after a restart, the settings are those of the config entries and not of t
   await using agent = await startTestAgent("", { platform, argv });
   await clock.run(10_000);
   expect(await clock.until(protocols(agent))).toEqual({ agent: "http", catalog: "http" });
-  await clock.until(agent.send({ method: "DELETE", path: "/v1/config/service-defaults/web" }));
+  await agent.call("DELETE /v1/config/service-defaults/web");
   await clock.run(1000);
   expect(await clock.until(protocols(agent))).toEqual({ agent: undefined, catalog: undefined });
 });

@@ -5,7 +5,8 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startAgentCluster, startTestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
+import { startWorld } from "../simulation/world.testkit.ts";
 
 const CLIENT = ["-data-dir=/data", "-bind=127.0.0.1"];
 
@@ -49,21 +50,14 @@ test(
   "a restarted server keeps the tags that EnableTagOverride allowed others to set",
   { tags: "ci" },
   async () => {
-    await using cluster = await startAgentCluster(3, "");
-    const { clock } = cluster.world;
+    await using cluster = await startWorld("s1 s2 s3");
+    const { clock } = cluster;
     const leader = await cluster.leader();
-    const follower = cluster.agents.find((agent) => agent !== leader) ?? leader;
-    const put = async (path: string, body: object): Promise<void> => {
-      const request = { method: "PUT", path, body: JSON.stringify(body) };
-      const { status } = await clock.until(follower.send(request, follower.host));
-      expect(status).toBe(200);
-    };
+    const follower = cluster.servers.find((agent) => agent !== leader) ?? leader;
+    const put = (path: string, body: object) => follower.json(`PUT ${path}`, body);
     const tags = async (): Promise<unknown> => {
-      const request = { path: "/v1/catalog/service/web" };
-      const { body } = await clock.until(leader.send(request, leader.host));
-      return (JSON.parse(body) as { ServiceTags: string[] }[]).map(
-        ({ ServiceTags }) => ServiceTags,
-      );
+      const found = await leader.json<{ ServiceTags: string[] }[]>("GET /v1/catalog/service/web");
+      return found.map(({ ServiceTags }) => ServiceTags);
     };
     const web = { ID: "web", EnableTagOverride: true };
     await put("/v1/agent/service/register", { ...web, Name: "web", Tags: ["mine"] });

@@ -6,7 +6,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { startTestAgent, writeFile } from "../testkit.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 
 interface RecordedCase {
   readonly title: string;
@@ -21,10 +22,10 @@ const recorded = JSON.parse(
   readFileSync(new URL("../../mesh/testdata/registrations.json", import.meta.url), "utf8"),
 ) as readonly RecordedCase[];
 
-const register = (agent: TestAgent, body: object) =>
+const register = (agent: SimAgent, body: object) =>
   agent.send({ method: "PUT", path: "/v1/agent/service/register", body: JSON.stringify(body) });
 
-const servicesOf = async (agent: TestAgent): Promise<Record<string, object>> =>
+const servicesOf = async (agent: SimAgent): Promise<Record<string, object>> =>
   (await agent.get("/v1/agent/services")) as Record<string, object>;
 
 test.each(recorded)("$title", async ({ entries, register: bodies, answers, services, checks }) => {
@@ -107,7 +108,7 @@ test("sidecars of files and of the API keep their ports after a restart, and end
   const argv = ["-data-dir=/data", "-config-dir=/etc/consul", "-bind=127.0.0.1"];
   const start = () => startTestAgent("", { platform, argv });
   const configure = (hcl: string) => writeFile(platform, "/etc/consul/services.hcl", hcl);
-  const ports = async (agent: TestAgent) => {
+  const ports = async (agent: SimAgent) => {
     const services = Object.entries(await servicesOf(agent)) as [string, { Port: number }][];
     return Object.fromEntries(services.map(([id, { Port }]) => [id, Port]));
   };

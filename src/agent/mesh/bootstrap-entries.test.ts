@@ -4,7 +4,8 @@
 import { expect, test } from "vitest";
 import type { ConfigEntry } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startAgentCluster, startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { startTestAgent, writeFile } from "../testkit.ts";
+import { startWorld, type SimAgent } from "../simulation/world.testkit.ts";
 
 const bootstrap = (...entries: readonly string[]): string =>
   `config_entries { ${entries.map((entry) => `bootstrap { ${entry} }`).join("\n")} }`;
@@ -12,7 +13,7 @@ const ROUTER = 'kind = "service-router" name = "web"';
 const HTTP = 'kind = "service-defaults" name = "web" protocol = "http"';
 const DENY = 'kind = "service-intentions" name = "*" sources = [{ name = "*", action = "deny" }]';
 
-const namesOf = async (agent: TestAgent, kind: string): Promise<readonly string[]> =>
+const namesOf = async (agent: SimAgent, kind: string): Promise<readonly string[]> =>
   ((await agent.get(`/v1/config/${kind}`)) as readonly ConfigEntry[]).map(({ Name }) => Name);
 
 test("creates the entries in an order in which they are valid", async () => {
@@ -46,11 +47,11 @@ test("a reload creates new entries, and does not change existing ones", async ()
 
 test("a new leader creates a deleted entry again, also with ACLs", async () => {
   const acl = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
-  await using cluster = await startAgentCluster(1, `${acl}\n${bootstrap(HTTP)}`);
+  await using cluster = await startWorld("s1", { hcl: `${acl}\n${bootstrap(HTTP)}` });
   const statusOf = async (method: "DELETE" | "GET"): Promise<number> => {
     const leader = await cluster.leader();
-    const request = { method, path: "/v1/config/service-defaults/web?token=root&consistent" };
-    return (await cluster.world.clock.until(leader.send(request, leader.host))).status;
+    return (await leader.call(`${method} /v1/config/service-defaults/web?token=root&consistent`))
+      .status;
   };
   expect(await statusOf("GET")).toBe(200);
   await statusOf("DELETE");

@@ -18,12 +18,8 @@ test.each([
     expect(await clock.until(check)).toEqual({ Allowed: isAllowed });
     const { TrustDomain } = (await agent.get("/v1/connect/ca/roots")) as { TrustDomain: string };
     const ClientCertURI = `spiffe://${TrustDomain}/ns/default/dc/dc1/svc/web`;
-    const body = JSON.stringify({ Target: "db", ClientCertURI });
-    const response = await agent.send({
-      method: "POST",
-      path: "/v1/agent/connect/authorize",
-      body,
-    });
+    const body = { Target: "db", ClientCertURI };
+    const response = await agent.request("POST /v1/agent/connect/authorize", body);
     expect(JSON.parse(response.body)).toMatchObject({ Authorized: isAllowed });
   },
 );

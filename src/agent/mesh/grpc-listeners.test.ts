@@ -9,7 +9,8 @@ import { decodeMessage, encodeDecoded } from "../../mesh/xds/messages.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 // Loading takes real time.
 import "../../server/dataplane/index.ts";
 import "./grpc-server.ts";
@@ -32,7 +33,7 @@ interface Address {
 
 /** Requests the clusters of a proxy. Returns their names, or the error of the call. */
 async function requestClusters(
-  { platform }: TestAgent,
+  { platform }: SimAgent,
   { isSecure = false, ...address }: Address,
   token = "",
   node: object = { id: "web-sidecar-proxy" },

@@ -3,17 +3,18 @@ import { expect, test } from "vitest";
 import type { LimitName } from "../../limits/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { loadServer } from "../index.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 
 const CONFIG = `
   limits { http_max_conns_per_client = 0 }
   telemetry { prometheus_retention_time = "1m" disable_hostname = true }`;
 
-type Request = (agent: TestAgent) => ReturnType<TestAgent["send"]>;
+type Request = (agent: SimAgent) => ReturnType<SimAgent["send"]>;
 
 const listOf = <T>(length: number, create: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => create(at));
-const register = (agent: TestAgent, Service: object) =>
+const register = (agent: SimAgent, Service: object) =>
   agent.put("/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service });
 
 const writeLargeChain: Request = async (agent) => {
@@ -85,7 +86,7 @@ test.each<[LimitName, number, Request]>([
     status,
     expect.stringContaining(`(limit: ${limit})`),
   ]);
-  const metrics = await clock.until(agent.send({ path: "/v1/agent/metrics?format=prometheus" }));
+  const metrics = await agent.call("GET /v1/agent/metrics?format=prometheus");
   expect(metrics.body).toContain(`consul_limits_exceeded{limit="${limit}"} `);
-  await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  await clock.until(agent.stop());
 });

@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import { ROUTES } from "../../http/routes/routes.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { startTestAgent } from "../testkit.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const SECRET = "5e551011-0000-4000-8000-000000000002";
@@ -83,12 +84,9 @@ const ONE_FILE = HCL.replace("rotate_bytes = 1", "");
 const HIDDEN = "hunter2";
 
 /** Sends a request, and returns its record and the body of the response. */
-async function audited(agent: TestAgent, request: string, body?: unknown, token = ROOT) {
+async function audited(agent: SimAgent, request: string, body?: unknown, token = ROOT) {
   const { clock, disk } = agent.platform;
-  const [method = "", path = ""] = request.split(" ");
-  const headers = { "X-Consul-Token": token };
-  const text = body === undefined ? "" : JSON.stringify(body);
-  const response = await clock.until(agent.send({ method, path, headers, body: text }));
+  const response = await agent.call(request, JSON.stringify(body) ?? "", token);
   await clock.settle();
   const lines = new TextDecoder().decode(await disk.read("/audit/audit.json"));
   const line = lines.trimEnd().split("\n").at(-1) ?? "";
@@ -218,7 +216,7 @@ test("a record names another datacenter, and says what it omits", async () => {
   ]);
 });
 
-const readRecords = ({ platform }: TestAgent): string[] =>
+const readRecords = ({ platform }: SimAgent): string[] =>
   Buffer.from(platform.disk.peek("/audit/audit.json")).toString().trimEnd().split("\n");
 
 test("a record has at most 16 KiB, and long names hide no other key of a transaction", async () => {

@@ -32,12 +32,8 @@ async function startServer(notify = OPS) {
   const argv = ["-dev", "-bind=127.0.0.1", "-config-file=/etc/notify.hcl"];
   const agent = await startTestAgent(ACLS, { platform, argv });
 
-  const send = async (request: string, body?: unknown, token = ROOT) => {
-    const [method = "", path = ""] = request.split(" ");
-    const headers = { "X-Consul-Token": token };
-    const text = body === undefined ? "" : JSON.stringify(body);
-    return await clock.until(agent.send({ method, path: `/v1/${path}`, headers, body: text }));
-  };
+  const send = (request: string, body?: unknown, token = ROOT) =>
+    agent.call(request.replace(" ", " /v1/"), JSON.stringify(body), token);
   const write = async (request: string, body?: unknown): Promise<void> => {
     const response = await send(request, body);
     expect(response.status, response.body).toBe(200);
@@ -58,7 +54,10 @@ async function startServer(notify = OPS) {
   await createToken();
   await configure(notify);
   return {
-    ...agent,
+    agent: agent.agent,
+    platform,
+    lines: agent.lines,
+    [Symbol.asyncDispose]: () => agent.stop(),
     first: await pass(35),
     receiver,
     sendRaw: agent.send,

@@ -18,7 +18,7 @@ const join = (dc: Machines, from: string, to: string) => dc.send(from, `PUT /v1/
 /** Starts a server, a client agent that has joined it, and a separate development server. */
 async function startMachines(mode?: "-dev"): Promise<Machines> {
   const dc = simulatedMachines("development servers");
-  await dc.start(SERVER, "s", mode === undefined ? LONE_SERVER : "", mode);
+  await dc.start(SERVER, "s", mode === undefined ? LONE_SERVER : "", ...(mode ? [mode] : []));
   await dc.start(CLIENT, "c", "");
   await dc.start(DEV, "d", "", "-dev");
   await join(dc, CLIENT, SERVER);

@@ -7,11 +7,12 @@ import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { DisposableScope, noLogger } from "../../platform/index.ts";
-import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
+import { simPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
-import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { writeFile } from "../testkit.ts";
 import "../auto-join/index.ts";
 import { GatewayTunnel } from "./gateway-tunnel.ts";
+import { simWorld, type SimWorld, type SimAgent } from "../simulation/world.testkit.ts";
 
 const HOSTS = { dc1: "10.0.1.1", dc2: "10.0.2.1" };
 type Datacenter = keyof typeof HOSTS;
@@ -22,27 +23,27 @@ const SETTINGS = `primary_datacenter = "dc1" advertise_addr_wan = "192.0.2.9"
   connect { enabled = true enable_mesh_gateway_wan_federation = true }
   tls { defaults { ca_file = "/federation-ca.pem" cert_file = "/federation.pem" key_file = "/federation.key" } }`;
 
-async function start(datacenter: Datacenter, hcl = "", beside?: SimPlatform): Promise<TestAgent> {
-  const platform = simPlatform({ seed: datacenter, ...(beside && { beside }) });
-  if (beside === undefined) platform.clock.jumpWall(400 * 86_400_000);
+function createWorld(): SimWorld {
+  const world = simWorld("gateways", { hcl: SETTINGS, flags: ["-dev"] });
+  world.clock.jumpWall(400 * 86_400_000);
+  return world;
+}
+
+async function start(dc: Datacenter, hcl = "", world = createWorld()): Promise<SimAgent> {
+  const agent = world.add("s", { dc, hcl, host: HOSTS[dc], seed: dc });
   for (const name of ["federation-ca.pem", "federation.pem", "federation.key"]) {
-    await writeFile(platform, `/${name}`, pem(name));
+    await writeFile(agent.platform, `/${name}`, pem(name));
   }
-  const host = HOSTS[datacenter];
-  const argv = ["-dev", "-node=s", `-datacenter=${datacenter}`, `-bind=${host}`, `-client=${host}`];
-  return startTestAgent(`${SETTINGS}\n${hcl}`, { platform, argv });
+  return agent.startOrThrow();
 }
 
 async function startFederation(hcl: string) {
   const scope = new DisposableScope();
-  const dc1 = scope.use(await start("dc1"));
-  const { clock, network } = dc1.platform;
-  const agents = { dc1, dc2: await start("dc2", hcl, dc1.platform) };
-  scope.use(agents.dc2);
-  const send = (from: Datacenter, path: string, body?: object) => {
-    const write = body && { method: "PUT", body: JSON.stringify(body) };
-    return clock.until(agents[from].send({ path, ...write }, HOSTS[from]));
-  };
+  const world = scope.use(createWorld());
+  const { clock, network } = world;
+  const agents = { dc1: await start("dc1", "", world), dc2: await start("dc2", hcl, world) };
+  const send = (from: Datacenter, path: string, body?: object) =>
+    agents[from].call(`${body ? "PUT" : "GET"} ${path}`, body);
   const get = async (from: Datacenter, path: string): Promise<unknown> =>
     JSON.parse((await send(from, path)).body);
   const listen = async (host: string, to: Datacenter): Promise<AsyncDisposable> =>

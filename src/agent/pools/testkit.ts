@@ -3,31 +3,30 @@
  */
 import { dirname } from "node:path";
 import type { Member } from "../../http/index.ts";
-import { readStream } from "../../http/testkit.ts";
-import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../testkit.ts";
+import { exchangeBytes } from "../../http/testkit.ts";
+import type { SimPlatform } from "../../platform/sim/index.ts";
+import { simWorld, type SimAgent } from "../simulation/world.testkit.ts";
 
 export function simulatedMachines(seed: string | number) {
-  const world = simPlatform({ seed });
+  const world = simWorld(seed, { isBare: true });
   const { clock } = world;
   const machines = new Map<string, SimPlatform>();
-  const agents = new Map<string, TestAgent>();
+  const agents = new Map<string, SimAgent>();
   let diskCount = 0;
   const eraseDisk = (host: string): SimPlatform => {
-    const own = simPlatform({ seed: `${seed} ${(diskCount += 1)}`, beside: world });
-    const machine = { ...own, network: world.network.at(host) };
+    const machine = world.machine(host, "sim", `${seed} ${(diskCount += 1)}`);
     machines.set(host, machine);
     return machine;
   };
   const machineAt = (host: string): SimPlatform => machines.get(host) ?? eraseDisk(host);
-  const agentAt = (host: string): TestAgent => {
+  const agentAt = (host: string): SimAgent => {
     const agent = agents.get(host);
     if (agent === undefined) throw new Error(`no agent runs at ${host}`);
     return agent;
   };
   /** Stops an agent without a leave. */
   const stop = async (host: string): Promise<void> => {
-    await clock.until(Promise.resolve(agentAt(host)[Symbol.asyncDispose]()));
+    await clock.until(agentAt(host).stop());
     agents.delete(host);
   };
   /**
@@ -35,38 +34,31 @@ export function simulatedMachines(seed: string | number) {
    * @throws if the status is not 200
    */
   const send = async (host: string, request: string, body = "", token = ""): Promise<string> => {
-    const [method = "", path = ""] = request.split(" ");
-    const sent = { method, path, body, headers: { "X-Consul-Token": token } };
-    const response = await clock.until(agentAt(host).send(sent, host));
+    const response = await agentAt(host).call(request, body, token);
     if (response.status !== 200) throw new Error(`${response.status}: ${response.body}`);
     return response.body;
   };
-  const get = async <T>(host: string, path: string, token = ""): Promise<T> =>
-    JSON.parse(await send(host, `GET ${path}`, "", token)) as T;
+  const get = <T>(host: string, path: string, token = "") =>
+    agentAt(host).json<T>(`GET ${path}`, "", token);
   /**
    * Sends and returns bytes, one in each character.
    *
    * @throws if the status is not 200
    */
-  const exchange = async (host: string, request: string): Promise<string> => {
-    const { signal } = new AbortController();
-    const stream = await clock.until(
-      machineAt(host).network.connect({ host, port: 8500 }, { signal }),
+  const exchange = async (host: string, request: string, sent = ""): Promise<string> => {
+    const { status, body } = await clock.until(
+      exchangeBytes(machineAt(host).network, host, request, sent),
     );
-    stream.write(Buffer.from(request, "latin1"));
-    const response = await clock.until(readStream(stream));
-    if (!/^HTTP\S+ 200/.test(response)) throw new Error(response);
-    return response.slice(response.indexOf("\r\n\r\n") + 4);
+    if (status !== 200) throw new Error(`${status}: ${body}`);
+    return body;
   };
   // HTTP 1.0 has no chunks.
-  const saveSnapshot = (host: string) => exchange(host, "GET /v1/snapshot HTTP/1.0\r\n\r\n");
-  const restoreSnapshot = async (host: string, archive: string): Promise<void> => {
-    const head = `PUT /v1/snapshot HTTP/1.0\r\nContent-Length: ${archive.length}`;
-    await exchange(host, `${head}\r\n\r\n${archive}`);
-  };
+  const saveSnapshot = (host: string) => exchange(host, "GET /v1/snapshot");
+  const restoreSnapshot = async (host: string, archive: string): Promise<void> =>
+    void (await exchange(host, "PUT /v1/snapshot", archive));
   return {
     clock,
-    links: world.network.links,
+    links: world.links,
     eraseDisk,
     machineAt,
     agentAt,
@@ -77,10 +69,9 @@ export function simulatedMachines(seed: string | number) {
     restoreSnapshot,
     members: (host: string, token = "") => get<Member[]>(host, "/v1/agent/members", token),
     log: (host: string): string => agentAt(host).lines.join("\n"),
-    async start(host: string, name: string, hcl: string, mode = "-data-dir=/data"): Promise<void> {
-      const argv = [mode, `-node=${name}`, `-bind=${host}`, `-client=${host}`];
-      const platform = machineAt(host);
-      agents.set(host, await clock.until(startTestAgent(hcl, { platform, argv })));
+    async start(host: string, name: string, hcl: string, ...flags: string[]): Promise<void> {
+      const spec = { host, hcl, flags, platform: machineAt(host), isServer: false };
+      agents.set(host, await world.startAlone(name, spec));
     },
     /** Restores a snapshot of the cluster at `from` into the cluster at `to`. */
     restore: async (from: string, to: string) => restoreSnapshot(to, await saveSnapshot(from)),
@@ -91,8 +82,6 @@ export function simulatedMachines(seed: string | number) {
         await copy.replace(path, source.peek(path));
       }
     },
-    async [Symbol.asyncDispose](): Promise<void> {
-      for (const host of agents.keys()) await stop(host);
-    },
+    [Symbol.asyncDispose]: world[Symbol.asyncDispose],
   };
 }

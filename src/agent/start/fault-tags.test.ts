@@ -10,10 +10,11 @@ import type { Troubleshooting } from "../../model/index.ts";
 import { DisposableScope, noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
-import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { startTestAgent, writeFile } from "../testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../mesh/troubleshoot/index.ts";
 import { announceFaults } from "./fault-tags.ts";
+import { simWorld } from "../simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const MINUTE_MS = 60_000;
@@ -27,25 +28,16 @@ const hostOf = (name: string): string => `10.0.${name.startsWith("s") ? 0 : 1}.$
 
 /** Starts the servers `s1`, … and the clients `c1`, …, which use the certificate `client`. */
 async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl = "" } = {}) {
-  const world = simPlatform({ seed: "faults" });
-  const { clock } = world;
+  const world = simWorld("faults", { hcl, flags: ["-retry-interval=1s"], token: ROOT });
+  const { clock, agents, agent } = world;
   clock.jumpWall(400 * 86_400_000);
-  const namesOf = (prefix: string, length: number) =>
+  const numbered = (prefix: string, length: number) =>
     Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
-  const [serverNames, clientNames] = [namesOf("s", servers), namesOf("c", clients)];
-  const machines = new Map(
-    [...serverNames, ...clientNames].map((name) => {
-      const own = simPlatform({ seed: name, hostname: name, beside: world });
-      const ownClock = {
-        now: () => clock.now(),
-        wallMs: () => world.network.links.wallMs(hostOf(name)),
-        after: clock.after.bind(clock),
-        stopDuring: clock.stopDuring.bind(clock),
-      } as typeof clock;
-      return [name, { ...own, clock: ownClock, network: world.network.at(hostOf(name)) }];
-    }),
-  );
-  const agents = new Map<string, TestAgent>();
+  const [serverNames, clientNames] = [numbered("s", servers), numbered("c", clients)];
+  const peers = serverNames.map(hostOf);
+  const flags = [`-bootstrap-expect=${servers}`];
+  for (const name of serverNames) world.add(name, { peers, hcl: serverHcl, flags });
+  for (const name of clientNames) world.add(name, { peers });
   const install = async (name: string, certificate: string): Promise<void> => {
     const files = {
       "ca.pem": "ca.pem",
@@ -53,47 +45,22 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
       "own.key": `${certificate}.key`,
     };
     for (const [to, from] of Object.entries(files)) {
-      await writeFile(machines.get(name)!, `/tls/${to}`, pem(from));
+      await writeFile(agent(name).platform, `/tls/${to}`, pem(from));
     }
   };
-  const start = async (name: string): Promise<void> => {
-    const isServer = serverNames.includes(name);
-    const argv = [
-      ...(isServer ? ["-server", `-bootstrap-expect=${servers}`] : []),
-      ...serverNames.map((server) => `-retry-join=${hostOf(server)}`),
-      "-data-dir=/data",
-      "-retry-interval=1s",
-      `-bind=${hostOf(name)}`,
-      `-client=${hostOf(name)}`,
-    ];
-    const text = `${hcl}\n${isServer ? serverHcl : ""}`;
-    agents.set(
-      name,
-      await clock.until(startTestAgent(text, { platform: machines.get(name)!, argv })),
-    );
-  };
-  const stop = async (name: string): Promise<void> => {
-    await clock.until(Promise.resolve(agents.get(name)?.[Symbol.asyncDispose]()));
-    agents.delete(name);
-  };
-  const send = async <T>(at: string, request: string, body?: object, token = ROOT): Promise<T> => {
-    const [method = "", path = ""] = request.split(" ");
-    const headers = { "X-Consul-Token": token };
-    const sent = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
-    const response = await clock.until(agents.get(at)!.send(sent, hostOf(at)));
-    expect(response.status, response.body).toBe(200);
-    return JSON.parse(response.body || "null") as T;
-  };
-  for (const name of machines.keys()) {
-    await install(name, serverNames.includes(name) ? "server" : "client");
+  const start = (name: string) => clock.until(agent(name).startOrThrow());
+  const stop = (name: string) => clock.until(agent(name).stop());
+  const send = <T>(at: string, request: string, body?: object, token?: string) =>
+    agent(at).json<T>(request, body, token);
+  for (const { name, isServer } of agents) {
+    await install(name, isServer ? "server" : "client");
     await start(name);
   }
   await clock.run(20_000);
   // Each server of a new cluster announces its cluster ID once.
-  const linesOfStart = new Set([...agents.values()].flatMap(({ lines }) => lines));
+  const linesOfStart = new Set(agents.flatMap(({ lines }) => lines));
   return {
-    clock,
-    links: world.network.links,
+    ...world,
     clientNames,
     install,
     start,
@@ -106,10 +73,10 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
         .toSorted(),
     /** Returns the changes of tags that an agent has received. */
     updates: (at: string) =>
-      agents
-        .get(at)!
-        .lines.filter((line) => line.includes("EventMemberUpdate") && !linesOfStart.has(line)),
-    log: (at: string) => agents.get(at)!.lines.join("\n"),
+      agent(at).lines.filter(
+        (line) => line.includes("EventMemberUpdate") && !linesOfStart.has(line),
+      ),
+    log: (at: string) => agent(at).lines.join("\n"),
     /** Returns the gauges of faults that are not 0. */
     gauges: async (at: string) => {
       type Gauges = { Name: string; Value: number; Labels: object }[];
@@ -127,9 +94,6 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
       });
       type Token = Record<"SecretID" | "AccessorID", string>;
       return send<Token>("s1", "PUT /v1/acl/token", { Policies: [{ ID }] });
-    },
-    async [Symbol.asyncDispose]() {
-      for (const name of agents.keys()) await stop(name);
     },
   };
 }
@@ -289,7 +253,8 @@ describe("an agent that cannot update the catalog", { tags: "ci" }, () => {
       Check,
     });
     await dc.start("c1");
-    await dc.clock.run(50_000);
+    // The tag makes the leader reconcile the member, which ends the fault at the agent's next sync.
+    for (let s = 0; s < 50 && (await dc.tagged()).length === 0; s += 1) await dc.clock.run(1000);
     expect(await dc.tagged()).toEqual(["c1 other"]);
   });
 });

@@ -16,7 +16,7 @@ async function startWithFile(hcl: string) {
       running.lines.slice(before).join("\n"),
     )?.[1];
   };
-  return { ...running, reload };
+  return Object.assign(running, { reload });
 }
 
 test("warns about the keys that need a restart, until they have their first values again", async () => {

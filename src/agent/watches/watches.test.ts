@@ -3,7 +3,8 @@ import { createServer } from "node:http";
 import { expect, test } from "vitest";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { pem } from "../../tls/testkit.ts";
-import { startTestAgent, writeFile, type TestAgent } from "../testkit.ts";
+import { startTestAgent, writeFile } from "../testkit.ts";
+import type { SimAgent } from "../simulation/world.testkit.ts";
 
 interface Run {
   readonly argv: readonly string[];
@@ -23,7 +24,7 @@ function machine(exitCode = 0): { platform: SimPlatform; runs: Run[] } {
   }
   return { platform, runs };
 }
-async function until({ platform }: TestAgent, condition: () => boolean): Promise<void> {
+async function until({ platform }: SimAgent, condition: () => boolean): Promise<void> {
   for (let turns = 0; !condition(); turns++) {
     if (turns > 500) throw new Error("the condition was never met");
     await platform.clock.settle();
@@ -243,11 +244,12 @@ test("a reload that is running when the agent stops starts no watch", async () =
   const running = await startTestAgent("", { platform, argv });
   await disk.replace("/etc/a.hcl", new TextEncoder().encode(KEY_WATCH));
   disk.pace = () => new Promise<void>((resolve) => void clock.after(1000, resolve));
-  const reloading = running.agent.reload();
+  const { agent } = running;
+  const reloading = agent.reload();
   await clock.run(100);
   await clock.until(Promise.all([reloading, running[Symbol.asyncDispose]()]));
   await clock.settle();
-  expect(running.agent.config.watches).toHaveLength(1);
+  expect(agent.config.watches).toHaveLength(1);
   expect(clock.timerCount).toBe(0);
 });
 

@@ -5,12 +5,12 @@
  */
 import { buffer } from "node:stream/consumers";
 import { expect, test, vi } from "vitest";
-import { startAgentCluster, type ClusterAgent } from "../../agent/testkit.ts";
 import type { BackupStatus } from "../../model/index.ts";
 import { archiveOf } from "../../server/backup/testkit.ts";
 import { COMMANDS } from "../registry.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
+import { startWorld, type SimAgent, namesOf } from "../../agent/simulation/world.testkit.ts";
 
 // Commands load their code in real time, in which `clock.until` would let their timeouts pass.
 for (const name of ["snapshot restore", "backup restore"]) await COMMANDS[name]?.load();
@@ -18,24 +18,26 @@ for (const name of ["snapshot restore", "backup restore"]) await COMMANDS[name]?
 const RESTORED_INDEX = 900;
 const ARCHIVE = await buffer(archiveOf(RESTORED_INDEX, { keyCount: 1 }));
 
-async function runOn({ platform, host: address }: ClusterAgent, line: string): Promise<string> {
+async function runOn({ platform, host: address }: SimAgent, line: string): Promise<string> {
   platform.host.setEnv("CONSUL_HTTP_ADDR", `${address}:8500`);
   const { host, output } = createTestHost(platform);
   await platform.clock.until(runCli(line.split(" "), host));
   return output.stdout + output.stderr;
 }
 
-async function restoreOn(agent: ClusterAgent): Promise<void> {
+async function restoreOn(agent: SimAgent): Promise<void> {
   await agent.platform.disk.replace("/a.snap", ARCHIVE);
   expect(await runOn(agent, "snapshot restore /a.snap")).toBe("Restored snapshot\n");
 }
 
 /** Starts servers that have saved a backup of their empty state. */
 async function startBackedUpCluster(count: number) {
-  const cluster = await startAgentCluster(count, 'backup { path = "/backups", retain = 1 }');
-  const { clock } = cluster.world;
-  const call = async (agent: ClusterAgent, method: string, path: string) => {
-    const response = await clock.until(agent.send({ method, path }, agent.host));
+  const cluster = await startWorld(namesOf("s", count), {
+    hcl: 'backup { path = "/backups", retain = 1 }',
+  });
+  const { clock } = cluster;
+  const call = async (agent: SimAgent, method: string, path: string) => {
+    const response = await agent.call(`${method} ${path}`);
     expect(response.status, response.body).toBe(200);
     return response.body;
   };
@@ -85,7 +87,7 @@ test("the next leader does not count a backup from before the restore", async ()
 
   // The copy stands for a directory that the servers share.
   const path = `/backups/${empty.Newest}`;
-  for (const { platform } of cluster.agents.filter((agent) => agent !== leader)) {
+  for (const { platform } of cluster.servers.filter((agent) => agent !== leader)) {
     await platform.disk.makeDirectory("/backups");
     await platform.disk.replace(path, leader.platform.disk.peek(path));
   }

@@ -1,10 +1,11 @@
 /** `rollcall connect envoy -bootstrap` beside a complete agent, on a simulated machine. */
 import { beforeAll, expect, test } from "vitest";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import { encodeMessage, parseTyped, typed } from "../../mesh/xds/messages.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted } from "../testkit.ts";
 import { bootstrap, type BootstrapOptions } from "./envoy-bootstrap.ts";
+import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 // Loading takes real time.
 beforeAll(() => import("./envoy.ts"));
@@ -183,7 +184,7 @@ const WEB = `service { name = "web", port = 8080, token = "root", connect { side
  * Runs the command for the sidecar of `web`, and returns the address from which Envoy gets its
  * configuration.
  */
-async function findGrpcAddress({ platform }: TestAgent, ...flags: readonly string[]) {
+async function findGrpcAddress({ platform }: SimAgent, ...flags: readonly string[]) {
   const { host, output } = createTestHost(platform);
   const args = ["connect", "envoy", "-sidecar-for=web", "-bootstrap", ...flags];
   const code = await platform.clock.until(runCli(args, host));

@@ -5,12 +5,13 @@
  */
 import type { Duplex } from "node:stream";
 import { beforeAll, expect, test } from "vitest";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
 import type { SignalName } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted } from "../testkit.ts";
+import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 // Loading takes real time.
 beforeAll(() => import("./proxy.ts"));
@@ -84,11 +85,11 @@ const proxyOf = (id: string, port: number, localPort: number) => ({
     LocalServicePort: localPort,
   },
 });
-const register = ({ put, platform }: TestAgent, service: unknown): Promise<void> =>
+const register = ({ put, platform }: SimAgent, service: unknown): Promise<void> =>
   platform.clock.until(put("/v1/agent/service/register", service));
 /** Creates the intention, or changes it if `id` is given. Returns its ID. */
 async function setIntention(
-  { send, platform }: TestAgent,
+  { send, platform }: SimAgent,
   Action: "allow" | "deny",
   id?: string,
 ): Promise<string> {
@@ -147,7 +148,7 @@ test.each(["main.query", "main.query.consul", "db.service"])(
     await startService(platform, 5001, "one");
     await register(agent, proxyOf("db1", 21_001, 5001));
     const body = JSON.stringify({ Name: "main", Service: { Service: "db" } });
-    await platform.clock.until(agent.send({ method: "POST", path: "/v1/query", body }));
+    await agent.call("POST /v1/query", body);
 
     const db = startProxy(platform, "-sidecar-for=db1");
     const web = startProxy(platform, "-service=web", `-upstream=${name}:9191`);

@@ -5,11 +5,12 @@
 import { X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { PUBLIC_KEY } from "../../agent/api-parameters/testkit.ts";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import type { SimPlatform } from "../../platform/sim/index.ts";
 import type { Child, ChildEnd, ChildRequest } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
+import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const KEY = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const TOKEN = "5e551011-0000-4000-8000-000000000001";
@@ -64,8 +65,7 @@ export async function startCommandLab(): Promise<CommandLab> {
       await writeFiles(platform, FILES);
       return observe(platform, [...words.slice(start), ...args], env, stdin);
     },
-    [Symbol.asyncDispose]: () =>
-      platform.clock.until(Promise.resolve(agent[Symbol.asyncDispose]())),
+    [Symbol.asyncDispose]: () => platform.clock.until(agent.stop()),
   };
 }
 
@@ -79,9 +79,9 @@ async function writeFiles(
   }
 }
 
-async function createRecords(agent: TestAgent): Promise<Readonly<Record<string, string>>> {
+async function createRecords(agent: SimAgent): Promise<Readonly<Record<string, string>>> {
   const create = async (path: string, body: object): Promise<string> => {
-    const response = await agent.send({ method: "PUT", path, body: JSON.stringify(body) });
+    const response = await agent.request(`PUT ${path}`, body);
     return (JSON.parse(response.body) as { readonly ID: string }).ID;
   };
   const Proxy = { Config: { envoy_prometheus_bind_addr: ":9102" } };

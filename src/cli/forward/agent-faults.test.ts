@@ -4,8 +4,8 @@
  * @module-tag ci
  */
 import { expect, test } from "vitest";
-import { startAgentCluster } from "../../agent/testkit.ts";
 import { ask, startApp, startForward } from "./testkit.ts";
+import { startWorld } from "../../agent/simulation/world.testkit.ts";
 
 const DATABASE = `service {
   name = "db" port = 5432
@@ -13,12 +13,11 @@ const DATABASE = `service {
 }`;
 
 async function setUp() {
-  const cluster = await startAgentCluster(3, "");
-  const { clock } = cluster.world;
+  const cluster = await startWorld("s1 s2 s3");
+  const { clock } = cluster;
   await cluster.leader();
-  const app = await startApp(cluster.world, "db", "10.0.1.1", 5432);
-  const [database, caller] = [await cluster.addClient(DATABASE), await cluster.addClient("")];
-  for (const { agent } of [database, caller]) await clock.until(agent.joinConfigured("lan"));
+  const app = await startApp(cluster, "db", "10.0.1.1", 5432);
+  const [database, caller] = [await cluster.startClient(DATABASE), await cluster.startClient()];
   await clock.run(30_000);
 
   const { platform } = caller;
@@ -41,7 +40,7 @@ test.each(["crashes", "leaves"])("no call fails if the only instance's agent %s"
   await using forward = await cluster.start();
 
   if (fault === "leaves") await clock.until(database.agent.leave());
-  await clock.until(Promise.resolve(database[Symbol.asyncDispose]()));
+  await clock.until(database.stop());
   expect(await callFor(40)).toEqual(["db"]);
   expect(forward.count("trying those that were healthy last")).toBe(1);
 
@@ -57,7 +56,7 @@ test("drops an instance whose first check after its agent's restart fails", asyn
   const { clock, database } = cluster;
   await using forward = await cluster.start();
   await clock.until(database.agent.leave());
-  await clock.until(Promise.resolve(database[Symbol.asyncDispose]()));
+  await clock.until(database.stop());
   await cluster.app[Symbol.asyncDispose]();
 
   const { agent } = await cluster.restart(database);
@@ -68,8 +67,8 @@ test("drops an instance whose first check after its agent's restart fails", asyn
 
 test("a start without a leader and without a saved list uses the last server's", async () => {
   await using cluster = await setUp();
-  for (const server of cluster.agents.slice(1)) {
-    await cluster.clock.until(Promise.resolve(server[Symbol.asyncDispose]()));
+  for (const server of cluster.servers.slice(1)) {
+    await cluster.clock.until(server.stop());
   }
   await cluster.clock.run(30_000);
   await using _forward = await cluster.start();

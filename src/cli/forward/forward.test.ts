@@ -29,8 +29,7 @@ async function setUp(hcl = "") {
 
   /** Sends a request, and leaves time for its effect. */
   const send = async (method: string, path: string, json?: object): Promise<string> => {
-    const request = { method, path: `/v1/${path}?token=root`, body: JSON.stringify(json) ?? "" };
-    const { status, body } = await clock.until(agent.send(request));
+    const { status, body } = await agent.call(`${method} /v1/${path}?token=root`, json);
     expect(status, body).toBe(200);
     await clock.run(2500);
     return body;
@@ -47,7 +46,7 @@ async function setUp(hcl = "") {
     const body = await send("PUT", "acl/token", { Policies: [{ Name }] });
     return { ...(JSON.parse(body) as { AccessorID: string; SecretID: string }), policy: policy.ID };
   };
-  const stop = () => clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  const stop = () => clock.until(agent.stop());
   return { platform, clock, apps, send, register, createToken, stop, [Symbol.asyncDispose]: stop };
 }
 

@@ -17,7 +17,7 @@ async function startShop(hcl = "") {
   const agent = await startTestAgent(hcl);
   const { platform } = agent;
   const { clock } = platform;
-  onTestFinished(() => clock.until(Promise.resolve(agent[Symbol.asyncDispose]())));
+  onTestFinished(() => clock.until(agent.stop()));
   const put = (path: string, body: object) =>
     clock.until(agent.put(`/v1/${path}?token=root`, body));
   const register = (ID: string, check: object, service: object = {}) =>

@@ -7,11 +7,11 @@
 import { generateKeyPairSync } from "node:crypto";
 import { Client } from "@rollcall/client";
 import { beforeAll, expect, test } from "vitest";
-import { startAgentCluster, startTestAgent, type ClusterAgent } from "../../agent/testkit.ts";
 import { GLOBAL_MANAGEMENT_ID } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
+import { startWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const HCL = `performance { raft_multiplier = 1 } disable_coordinates = true
@@ -40,22 +40,13 @@ beforeAll(async () => {
   }
 });
 
-function connect(agent: Pick<ClusterAgent, "send" | "host" | "platform">) {
+function connect(agent: SimAgent) {
   const { platform, host } = agent;
-  const start = (line: string, body?: object, token = ROOT) => {
-    const [method = "", path = ""] = line.split(" ");
-    const headers = { "X-Consul-Token": token };
-    return agent.send(
-      { method, path: `/v1/${path}`, headers, body: JSON.stringify(body) ?? "" },
-      host,
-    );
-  };
+  const start = (line: string, body?: object, token = ROOT) =>
+    agent.request(line.replace(" ", " /v1/"), body, token);
   const send: typeof start = (...request) => platform.clock.until(start(...request));
-  const call = async <T = Written>(line: string, body?: object): Promise<T> => {
-    const response = await send(line, body);
-    expect(response.status, `${line}: ${response.body}`).toBe(200);
-    return JSON.parse(response.body) as T;
-  };
+  const call = <T = Written>(line: string, body?: object) =>
+    agent.json<T>(line.replace(" ", " /v1/"), body, ROOT);
   /** @param confirm runs while the command waits for its confirmation */
   const run = async (
     line: string,
@@ -87,9 +78,9 @@ function connect(agent: Pick<ClusterAgent, "send" | "host" | "platform">) {
 }
 
 async function startLab(hcl = "") {
-  const cluster = await startAgentCluster(1, `${HCL} ${hcl}`);
+  const cluster = await startWorld("s1", { hcl: `${HCL} ${hcl}` });
   const leader = await cluster.leader();
-  await cluster.world.clock.run(1000);
+  await cluster.clock.run(1000);
   const api = connect(leader);
   const policy = await api.call("PUT acl/policy", { Name: "shop", Rules: RULES });
   const role = await api.call("PUT acl/role", { Name: "shop", Policies: SHOP });
@@ -104,8 +95,8 @@ test("a deleted policy returns with its ID, also after a restart, and its tokens
   const index = await lab.change(`DELETE acl/policy/${lab.policy.ID}`);
   await lab.cluster.restart(lab.leader);
   await lab.cluster.leader();
-  const { run, call, canWrite } = connect(await lab.cluster.addClient(HCL));
-  await lab.cluster.world.clock.run(5000);
+  const { run, call, canWrite } = connect(await lab.cluster.startClient(HCL));
+  await lab.cluster.clock.run(5000);
   expect([await canWrite(lab.token), await canWrite(lab.member)]).toEqual([false, false]);
   expect(
     (await run(`undo ${index}`)).replace(lab.policy.ID, "ID").replaceAll(`${index}`, "N"),
@@ -229,7 +220,7 @@ test("only one of two concurrent restores succeeds", async () => {
   const both = ["a", "b"].map((Name) =>
     lab.start("PUT acl/restore", { Policy: { ID, Name }, Index }),
   );
-  const responses = await lab.cluster.world.clock.until(Promise.all(both));
+  const responses = await lab.cluster.clock.until(Promise.all(both));
   expect(responses.map(({ body }) => body.trim()).toSorted()).toEqual(["false", "true"]);
 });
 
@@ -301,7 +292,7 @@ test("a policy that is restored with its ID in upper case gets the ID that its t
 test("an agent that blocks the endpoints of policies also blocks their restore", async () => {
   await using lab = await startLab();
   const blocked = `${HCL} http_config { block_endpoints = ["/v1/acl/policy"] }`;
-  const { send } = connect(await lab.cluster.addClient(blocked));
+  const { send } = connect(await lab.cluster.startClient(blocked));
   expect((await send("PUT acl/restore", { Policy: lab.policy })).body).toContain("blocked");
 });
 
@@ -319,7 +310,7 @@ test("neither the files nor the responses have a secret of a token or an auth me
   for (const index of indexes) {
     expect(await lab.run(`undo ${index}`)).toContain("cannot be undone, because");
   }
-  await lab.cluster.world.clock.run(2000);
+  await lab.cluster.clock.run(2000);
   const { disk } = lab.leader.platform;
   let files = "";
   for (const { name } of (await disk.list("/data/history")) ?? []) {
@@ -336,30 +327,12 @@ test("neither the files nor the responses have a secret of a token or an auth me
 
 test("a secondary datacenter refers to the primary one, and gets the restored policy from it", async () => {
   await using lab = await startLab('primary_datacenter = "dc1"');
-  const { world } = lab.cluster;
-  const host = "10.0.2.1";
-  const platform = {
-    ...simPlatform({ seed: "dc2", beside: world }),
-    network: world.network.at(host),
-  };
-  await using server = await startTestAgent(
-    `datacenter = "dc2" primary_datacenter = "dc1" retry_join_wan = ["${lab.leader.host}"]
-    acl { enabled = true, default_policy = "deny", enable_token_replication = true, tokens { replication = "${ROOT}" } }`,
-    {
-      platform,
-      argv: [
-        "-server",
-        "-bootstrap",
-        "-data-dir=/data",
-        "-node=t1",
-        `-bind=${host}`,
-        `-client=${host}`,
-      ],
-    },
-  );
-  await world.clock.until(server.agent.joinConfigured("wan"));
+  const world = lab.cluster;
+  const hcl = `primary_datacenter = "dc1"
+    acl { enabled = true, default_policy = "deny", enable_token_replication = true, tokens { replication = "${ROOT}" } }`;
+  const [server] = await world.start("t1", { dc: "dc2", hcl });
   await world.clock.run(30_000);
-  const secondary = connect({ ...server, host });
+  const secondary = connect(server);
   const index = await lab.change(`DELETE acl/policy/${lab.policy.ID}`);
   await world.clock.run(2000);
   const [ownIndex] = /^\d+/m.exec(await secondary.run("history -limit=1 policy/")) ?? [];

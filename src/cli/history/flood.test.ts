@@ -29,12 +29,7 @@ async function start(hcl = HCL) {
   const agent = await startTestAgent(hcl);
   const { platform } = agent;
   const send = async (token: string, request: string, body: unknown = "") => {
-    const [method = "", path = ""] = request.split(" ");
-    const text = typeof body === "string" ? body : JSON.stringify(body);
-    const headers = { "X-Consul-Token": token };
-    const response = await platform.clock.until(
-      agent.send({ method, path: `/v1/${path}`, headers, body: text }),
-    );
+    const response = await agent.call(request.replace(" ", " /v1/"), body, token);
     expect(response.status, `${request}: ${response.body.slice(0, 200)}`).toBe(200);
     return response.body;
   };

@@ -46,7 +46,7 @@ test("starts the app without the agent, and forwards to the saved instances", as
   const first = startWrapper(platform);
   await platform.clock.run(3000);
   first.kill();
-  await platform.clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  await platform.clock.until(agent.stop());
 
   const second = startWrapper(platform);
   await platform.clock.run(100);

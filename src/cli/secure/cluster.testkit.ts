@@ -1,21 +1,20 @@
 /** Simulated machines whose agents have the unchanged files of the `rollcall secure` commands. */
 import { expect } from "vitest";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
-import { simPlatform } from "../../platform/sim/index.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
 import { installOn, type CommandResult, type OperatorMachine } from "./testkit.ts";
+import { simWorld, type SimWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 /** The time within which new servers elect a leader, and agents register their nodes. */
 export const SETTLE_MS = 15_000;
 
 export class SecureMachines implements AsyncDisposable {
   readonly #operator: OperatorMachine;
-  readonly #agents = new Map<string, TestAgent>();
-  #startCount = 0;
+  readonly #world: SimWorld;
 
   constructor(operator: OperatorMachine) {
     this.#operator = operator;
+    this.#world = simWorld("machine", { beside: operator.platform });
   }
 
   /**
@@ -30,40 +29,27 @@ export class SecureMachines implements AsyncDisposable {
 
   /** Does the same with the input of `secure install`. */
   async startWith(address: string, input: string): Promise<void> {
-    const { platform: world } = this.#operator;
-    this.#startCount += 1;
-    const own = simPlatform({
-      seed: `machine ${this.#startCount}`,
-      hostname: "machine",
-      beside: world,
-    });
-    const platform = { ...own, network: world.network.at(address) };
-    expect(await installOn(own, input)).toMatchObject({ exitCode: 0, stderr: "" });
+    const world = this.#world;
+    const platform = world.machine(address, "machine", `machine ${world.agents.length + 1}`);
+    expect(await installOn(platform, input)).toMatchObject({ exitCode: 0, stderr: "" });
 
     const argv = ["-config-dir=/etc/rollcall.d", `-bind=${address}`, `-client=${address}`];
     // With `auto_config`, the start waits for a server.
-    const agent = await world.clock.until(startTestAgent("", { platform, argv }));
-    this.#agents.set(address, agent);
+    const agent = await world.startAlone(address, { host: address, platform, argvOf: () => argv });
     await world.clock.until(agent.agent.joinConfigured("lan"));
   }
 
-  async stop(address: string): Promise<void> {
-    const stopping = this.agentAt(address)[Symbol.asyncDispose]();
-    this.#agents.delete(address);
-    await this.#operator.platform.clock.until(Promise.resolve(stopping));
+  stop(address: string): Promise<void> {
+    return this.#world.clock.until(this.agentAt(address).stop());
   }
 
-  agentAt(address: string): TestAgent {
-    const agent = this.#agents.get(address);
-    if (agent === undefined) throw new Error(`no agent runs at ${address}`);
-    return agent;
+  agentAt(address: string): SimAgent {
+    return this.#world.agent(address);
   }
 
   /** Sends a request to an agent. It is a write if it has a body. */
-  send(address: string, token: string, path: string, body?: object): ReturnType<TestAgent["send"]> {
-    const write = body && { method: "PUT", body: JSON.stringify(body) };
-    const request = { path: `/v1/${path}`, headers: { "X-Consul-Token": token }, ...write };
-    return this.#operator.platform.clock.until(this.agentAt(address).send(request, address));
+  send(address: string, token: string, path: string, body?: object): ReturnType<SimAgent["send"]> {
+    return this.agentAt(address).call(`${body ? "PUT" : "GET"} /v1/${path}`, body, token);
   }
 
   /** Returns whether an agent accepts a token. */
@@ -87,8 +73,7 @@ export class SecureMachines implements AsyncDisposable {
     return { exitCode, ...output };
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    const stopping = [...this.#agents.values()].map((agent) => agent[Symbol.asyncDispose]());
-    await this.#operator.platform.clock.until(Promise.all(stopping));
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#world[Symbol.asyncDispose]();
   }
 }

@@ -1,13 +1,11 @@
 /** `rollcall status` with several datacenters and with peers, in virtual time. */
 import { expect, test } from "vitest";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../../agent/testkit.ts";
-import { simPlatform } from "../../platform/sim/index.ts";
 import { peeringWorld } from "../../server/peering/testkit.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
+import { simWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const SLOW = { tags: "ci" };
-const SECONDARY = "10.0.2.1";
 const LEAST_RULES =
   'operator = "read" node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 const REPLICATION_RULES = `acl = "write" operator = "write" key_prefix "" { policy = "read" }
@@ -19,7 +17,7 @@ const IGNORE = "-ignore=servers,backups,disks,peers";
 const settings = (acl: string): string =>
   `primary_datacenter = "dc1" acl { enabled = true, default_policy = "deny", ${acl} }`;
 
-async function runStatus({ platform }: TestAgent, host: string, ...flags: string[]) {
+async function runStatus({ platform }: SimAgent, host: string, ...flags: string[]) {
   const { clock } = platform;
   const cli = createTestHost(platform);
   const startedAt = clock.now();
@@ -32,40 +30,30 @@ async function runStatus({ platform }: TestAgent, host: string, ...flags: string
 
 /** Starts `dc1` with a server and a client agent, and the secondary datacenter `dc2`. */
 async function startFederation() {
-  const cluster = await startAgentCluster(
-    1,
-    settings('tokens { initial_management = "root", agent = "root" }'),
-  );
-  const { world } = cluster;
-  const primary = await cluster.leader();
-  const send = async (method: string, path: string, body: object = {}) => {
-    const headers = { "X-Consul-Token": "root" };
-    const request = { method, path: `/v1/${path}`, headers, body: JSON.stringify(body) };
-    const response = await world.clock.until(primary.send(request, primary.host));
-    expect(response.status, response.body).toBe(200);
-    return JSON.parse(response.body) as Record<"ID" | "AccessorID" | "SecretID", string>;
-  };
+  const world = simWorld();
+  const hcl = settings('tokens { initial_management = "root", agent = "root" }');
+  const [primary] = await world.start("s1", { hcl });
+  await world.leader();
+  const send = (method: string, path: string, body: object = {}) =>
+    primary.json<Record<"ID" | "AccessorID" | "SecretID", string>>(
+      `${method} /v1/${path}`,
+      body,
+      "root",
+    );
   const createToken = async (Name: string, Rules: string) => {
     const { ID } = await send("PUT", "acl/policy", { Name, Rules });
     return { ...(await send("PUT", "acl/token", { Policies: [{ ID }] })), policyId: ID };
   };
   const least = await createToken("status", LEAST_RULES);
   const replication = await createToken("replication", REPLICATION_RULES);
-  const client = await cluster.addClient(settings('tokens { agent = "root" }'));
-  await world.clock.until(client.agent.joinConfigured("lan"));
+  const client = await world.startClient(settings('tokens { agent = "root" }'));
 
-  const machine = simPlatform({ seed: "b", hostname: "b", beside: world });
   const tokens = `tokens { agent = "root", replication = "${replication.SecretID}" }`;
-  const secondary = await startTestAgent(
-    `${settings(`enable_token_replication = true, ${tokens}`)}
+  const [secondary] = await world.start("b", {
+    dc: "dc2",
+    hcl: `${settings(`enable_token_replication = true, ${tokens}`)}
     replicate { from = "dc1", prefix = "config/" }`,
-    {
-      platform: { ...machine, network: world.network.at(SECONDARY) },
-      argv: `-server -bootstrap -data-dir=/data -datacenter=dc2 -bind=${SECONDARY} -client=${SECONDARY} -retry-join-wan=${primary.host}`.split(
-        " ",
-      ),
-    },
-  );
+  });
   await world.clock.run(30_000);
 
   const flags = [`-token=${least.SecretID}`, IGNORE];
@@ -74,13 +62,10 @@ async function startFederation() {
     send,
     least,
     replication,
-    cut: () => world.network.links.partition([SECONDARY], [primary.host]),
+    cut: () => world.network.links.partition([secondary.host], [primary.host]),
     askPrimary: (...more: string[]) => runStatus(client, client.host, ...flags, ...more),
-    askSecondary: () => runStatus(secondary, SECONDARY, ...flags),
-    async [Symbol.asyncDispose]() {
-      await world.clock.until(Promise.resolve(secondary[Symbol.asyncDispose]()));
-      await cluster[Symbol.asyncDispose]();
-    },
+    askSecondary: () => runStatus(secondary, secondary.host, ...flags),
+    [Symbol.asyncDispose]: world[Symbol.asyncDispose],
   };
 }
 
@@ -119,7 +104,7 @@ test(
     const { text, exitCode } = await federation.askPrimary("-datacenter=dc2");
     expect(text).toMatch(/^Status: ok \(ignoring Servers, Members, /);
     expect(text).toContain("Members       unknown\n  - Only an agent in dc2 can report this\n");
-    expect(text).toMatch(/Condition\nb +10\.0\.2\.1 +leader +current\n$/);
+    expect(text).toMatch(/Condition\nb +10\.1\.0\.1 +leader +current\n$/);
     expect(exitCode).toBe(0);
 
     const own = await federation.askPrimary("-datacenter=dc1");

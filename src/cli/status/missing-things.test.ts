@@ -3,11 +3,12 @@
  * a token, and servers outside Raft.
  */
 import { describe, expect, onTestFinished, test } from "vitest";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import { query } from "../../dns/testkit.ts";
 import type { Topic } from "../../status/index.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
+import { startWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const ACLS = `acl { enabled = true default_policy = "deny" tokens { initial_management = "root" agent = "root" } }`;
 const LEAST_RULES =
@@ -15,16 +16,11 @@ const LEAST_RULES =
 const LOST = "services/payments critical payments: lost its last instance";
 const HOUR_MS = 3_600_000;
 
-function toolsFor(agent: TestAgent & { host?: string }) {
+function toolsFor(agent: SimAgent) {
   const { clock, network } = agent.platform;
   const host = agent.host ?? "127.0.0.1";
-  const start = (token: string, path: string, body?: object) => {
-    const request = { path: `/v1/${path}`, headers: { "X-Consul-Token": token } };
-    return agent.send(
-      body ? { ...request, method: "PUT", body: JSON.stringify(body) } : request,
-      host,
-    );
-  };
+  const start = (token: string, path: string, body?: object) =>
+    agent.request(`${body ? "PUT" : "GET"} /v1/${path}`, body, token);
   const put = async (path: string, body: object) => {
     const response = await clock.until(start("root", path, body));
     expect(response.status, response.body).toBe(200);
@@ -64,11 +60,10 @@ test(
   "names a service without instances while a client agent watches it",
   { tags: "ci" },
   async () => {
-    await using cluster = await startAgentCluster(3, "");
+    await using cluster = await startWorld("s1 s2 s3");
     const leader = toolsFor(await cluster.leader());
-    const agent = await cluster.addClient("");
+    const agent = await cluster.startClient();
     const { clock, start, get } = toolsFor(agent);
-    await clock.until(agent.agent.joinConfigured("lan"));
     await leader.register();
     const watch = async (): Promise<void> => {
       const { headers } = await get("", "health/service/payments");
@@ -98,11 +93,10 @@ test(
 describe("behind a client agent", { tags: "ci" }, () => {
   /** Starts a server with the `payments` service, and a client agent. */
   async function startWithClient(hcl: string) {
-    const cluster = await startAgentCluster(1, "");
+    const cluster = await startWorld("s1");
     const server = toolsFor(await cluster.leader());
-    const agent = await cluster.addClient(hcl);
+    const agent = await cluster.startClient(hcl);
     const client = toolsFor(agent);
-    await client.clock.until(agent.agent.joinConfigured("lan"));
     await server.register();
     const indexOf = async (path: string) =>
       (await client.get("", path)).headers.find(([name]) => name === "X-Consul-Index")?.[1];
@@ -298,9 +292,7 @@ test("does not report a token that was deleted before its expiry", async () => {
   const { clock, createToken, get, problems } = toolsFor(agent);
   const token = await createToken("ci", "", { ExpirationTTL: "2400h" });
   clock.jumpWall(2399 * HOUR_MS);
-  await clock.until(
-    agent.send({ method: "DELETE", path: `/v1/acl/token/${token.AccessorID}?token=root` }),
-  );
+  await agent.call(`DELETE /v1/acl/token/${token.AccessorID}?token=root`);
   clock.jumpWall(2 * HOUR_MS);
   await get(token.SecretID, "catalog/nodes");
   expect(await problems("Tokens", "-token=root")).toBe("");
@@ -332,15 +324,15 @@ test("reports a failing node without services", async () => {
 });
 
 test("reports a server that runs outside the Raft configuration", { tags: "ci" }, async () => {
-  await using cluster = await startAgentCluster(3, "");
+  await using cluster = await startWorld("s1 s2 s3");
   const leader = await cluster.leader();
-  const follower = cluster.agents.find((agent) => agent !== leader);
+  const follower = cluster.servers.find((agent) => agent !== leader);
   const { clock, problems } = toolsFor(leader);
   await clock.run(30_000);
   expect(await problems("Servers")).toBe("");
 
   const path = `/v1/operator/raft/peer?address=${follower?.host}:8300`;
-  await clock.until(leader.send({ method: "DELETE", path }, leader.host));
+  await leader.call(`DELETE ${path}`);
   await clock.run(2500);
   expect(await problems("Servers")).toContain(
     `${follower?.name} is running but is not in the Raft configuration`,
@@ -351,10 +343,9 @@ test("reports a server that runs outside the Raft configuration", { tags: "ci" }
 
 test("names leftover .run/ keys until they are deleted, but only to a token that reads them", async () => {
   const agent = await startTestAgent(ACLS);
-  onTestFinished(() => agent.platform.clock.until(Promise.resolve(agent[Symbol.asyncDispose]())));
+  onTestFinished(() => agent.platform.clock.until(agent.stop()));
   const { clock, put, createToken, problems } = toolsFor(agent);
-  const remove = (key: string) =>
-    clock.until(agent.send({ method: "DELETE", path: `/v1/kv/${key}?token=root` }));
+  const remove = (key: string) => agent.call(`DELETE /v1/kv/${key}?token=root`);
   const { SecretID } = await createToken("monitor", LEAST_RULES);
   await put("kv/mine/.run/notes", {});
   expect(await problems("Rollouts", "-token=root")).toBe("");

@@ -6,13 +6,13 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { startReceiver } from "../../agent/notify/testkit.ts";
-import { startAgentCluster } from "../../agent/testkit.ts";
 import { query } from "../../dns/testkit.ts";
 import type { UsageReport } from "../../model/index.ts";
 import type { Topic } from "../../status/index.ts";
 import { runCli } from "../run-cli.ts";
 import { SimWrapper } from "../run/testkit.ts";
 import { createTestHost } from "../testkit.ts";
+import { startWorld } from "../../agent/simulation/world.testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../agent/notify/index.ts";
 import "../../forward/index.ts";
@@ -30,10 +30,10 @@ const PORTS = { orders: 9001, prices: 9002, stock: 9003 };
 
 /** Starts a server, and a client agent whose `orders` service calls `prices`, but not `stock`. */
 async function startShop() {
-  const cluster = await startAgentCluster(1, `${ACLS} ${NOTIFY}`);
-  const { clock } = cluster.world;
+  const cluster = await startWorld("s1", { hcl: `${ACLS} ${NOTIFY}` });
+  const { clock } = cluster;
   const server = await cluster.leader();
-  const receiver = await startReceiver(cluster.world, RECEIVER);
+  const receiver = await startReceiver(cluster, RECEIVER);
   const wrappers: SimWrapper[] = [];
   onTestFinished(async () => {
     for (const wrapper of wrappers) wrapper.kill();
@@ -41,8 +41,7 @@ async function startShop() {
   });
 
   async function addMachine() {
-    const machine = await cluster.addClient(ACLS);
-    await clock.until(machine.agent.joinConfigured("lan"));
+    const machine = await cluster.startClient(ACLS);
     return machine;
   }
   const client = await addMachine();
@@ -188,7 +187,7 @@ test("a machine that leaves, and one that joins, raise no problem and send no me
 test("says in every run that no server is left, and calls no service healthy", async () => {
   const { clock, server, run, watch } = await startShop();
   await run("status");
-  await clock.until(Promise.resolve(server[Symbol.asyncDispose]()));
+  await clock.until(server.stop());
 
   for (const text of await watch(90_000)) {
     expect(text).toMatch(/^critical This agent cannot reach any server\n/);

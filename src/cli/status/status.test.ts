@@ -1,9 +1,10 @@
 /** `rollcall status` against complete agents, in virtual time. */
 import { expect, test } from "vitest";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import type { Topic } from "../../status/index.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted } from "../testkit.ts";
+import { startWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const ROOT = "5e551011-0000-4000-8000-000000000001";
 const ACLS = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
@@ -11,7 +12,7 @@ const BACKUPS = 'backup { interval = "1h" path = "/data/backups" }';
 const LEAST_RULES =
   'operator = "read" node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 
-async function runStatus(agent: TestAgent & { host?: string }, ...flags: string[]) {
+async function runStatus(agent: SimAgent, ...flags: string[]) {
   const { clock } = agent.platform;
   const { host, output } = createTestHost(agent.platform);
   const startedAt = clock.now();
@@ -20,15 +21,10 @@ async function runStatus(agent: TestAgent & { host?: string }, ...flags: string[
   return { exitCode, text: output.stdout + output.stderr, elapsedMs: clock.now() - startedAt };
 }
 
-async function put(agent: TestAgent & { host?: string }, path: string, body: object) {
-  const request = { method: "PUT", path: `/v1/${path}`, headers: { "X-Consul-Token": ROOT } };
-  const sending = agent.send({ ...request, body: JSON.stringify(body) }, agent.host);
-  const response = await agent.platform.clock.until(sending);
-  expect(response.status, response.body).toBe(200);
-  return JSON.parse(response.body) as Record<string, string>;
-}
+const put = (agent: SimAgent, path: string, body: object) =>
+  agent.json<Record<string, string>>(`PUT /v1/${path}`, body, ROOT);
 
-const register = (agent: TestAgent, Node: string, Service: string, Status: string, Output = "") =>
+const register = (agent: SimAgent, Node: string, Service: string, Status: string, Output = "") =>
   put(agent, "catalog/register", {
     Node,
     Address: "10.0.9.9",
@@ -37,16 +33,15 @@ const register = (agent: TestAgent, Node: string, Service: string, Status: strin
   });
 
 test("follows a cluster from health to the loss of all servers", { tags: "ci" }, async () => {
-  await using cluster = await startAgentCluster(3, BACKUPS);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: BACKUPS });
+  const { clock } = cluster;
   const leader = await cluster.leader();
-  const [first, second] = cluster.agents.filter((agent) => agent !== leader);
+  const [first, second] = cluster.servers.filter((agent) => agent !== leader);
   if (first === undefined || second === undefined) throw new Error("no followers");
-  const client = await cluster.addClient("");
-  await clock.until(client.agent.joinConfigured("lan"));
+  const client = await cluster.startClient();
   const pass = (seconds: number): Promise<void> =>
     clock.until(new Promise((resolve) => clock.after(1000 * seconds, resolve)));
-  for (const { platform } of cluster.agents) platform.disk.capacityBytes = 50e9;
+  for (const { platform } of cluster.servers) platform.disk.capacityBytes = 50e9;
   await pass(30);
   const healthy = await runStatus(client);
   expect(healthy.text).toMatchInlineSnapshot(`
@@ -81,10 +76,10 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   );
   expect(degraded.exitCode).toBe(1);
   await pass(40);
-  const metrics = await clock.until(second.send({ path: "/v1/agent/metrics" }, second.host));
+  const metrics = await second.call("GET /v1/agent/metrics");
   expect(metrics.body).toMatch(/disk\.free_bytes","Value":[89]\d{8}\b/);
 
-  await clock.until(Promise.resolve(first[Symbol.asyncDispose]()));
+  await clock.until(first.stop());
   await pass(30);
   const atRisk = await runStatus(client);
   expect(atRisk.text).toContain(
@@ -92,7 +87,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   );
   expect(atRisk.exitCode).toBe(2);
 
-  await clock.until(Promise.resolve(leader[Symbol.asyncDispose]()));
+  await clock.until(leader.stop());
   await pass(30);
   const leaderless = await runStatus(client);
   expect(leaderless.text).toMatchInlineSnapshot(`
@@ -133,7 +128,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   expect(leaderless.exitCode).toBe(2);
   expect(leaderless.elapsedMs).toBeLessThan(1000);
 
-  await clock.until(Promise.resolve(second[Symbol.asyncDispose]()));
+  await clock.until(second.stop());
   await pass(30);
   const down = await runStatus(client);
   expect(down.text).toContain(
@@ -144,14 +139,13 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
 });
 
 test("the recovery token of a client agent shows that all servers are down", async () => {
-  await using cluster = await startAgentCluster(1, ACLS);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1", { hcl: ACLS });
+  const { clock } = cluster;
   const server = await cluster.leader();
-  const client = await cluster.addClient(
+  const client = await cluster.startClient(
     ACLS.replace("initial_management", 'agent_recovery = "r" default'),
   );
-  await clock.until(client.agent.joinConfigured("lan"));
-  await clock.until(Promise.resolve(server[Symbol.asyncDispose]()));
+  await clock.until(server.stop());
   await clock.until(new Promise<void>((resolve) => clock.after(30_000, resolve)));
   const { text, exitCode, elapsedMs } = await runStatus(client, "-token=r");
   expect(text).toContain("  - s1 is unreachable\n");
@@ -229,7 +223,7 @@ test("gives a development agent no advice for production", async () => {
 });
 
 test("ignored topics are printed, but do not decide the exit code", async () => {
-  await using cluster = await startAgentCluster(1, "");
+  await using cluster = await startWorld("s1");
   const agent = await cluster.leader();
   const { clock, disk } = agent.platform;
   disk.capacityBytes = 50e9;

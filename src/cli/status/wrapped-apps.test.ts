@@ -6,11 +6,11 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { startReceiver } from "../../agent/notify/testkit.ts";
-import { startAgentCluster } from "../../agent/testkit.ts";
 import type { Topic } from "../../status/index.ts";
 import { runCli } from "../run-cli.ts";
 import { SimWrapper } from "../run/testkit.ts";
 import { createTestHost } from "../testkit.ts";
+import { startWorld } from "../../agent/simulation/world.testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../agent/notify/index.ts";
 import "../health/health.ts";
@@ -25,23 +25,14 @@ const RESTART_DELAY_MS = 2000;
 
 /** Starts a cluster with settled instances of `orders`, which a supervisor restarts. */
 async function startOrders(instanceCount: number) {
-  const cluster = await startAgentCluster(1, `${ACLS} ${NOTIFY}`);
-  const { clock } = cluster.world;
+  const cluster = await startWorld("s1", { hcl: `${ACLS} ${NOTIFY}` });
+  const { clock } = cluster;
   const server = await cluster.leader();
-  const receiver = await startReceiver(cluster.world, RECEIVER);
-  const client = await cluster.addClient(ACLS);
-  await clock.until(client.agent.joinConfigured("lan"));
+  const receiver = await startReceiver(cluster, RECEIVER);
+  const client = await cluster.startClient(ACLS);
 
-  const send = async (method: string, path: string, body: object | string = "") => {
-    const text = typeof body === "string" ? body : JSON.stringify(body);
-    const request = {
-      method,
-      path: `/v1/${path}`,
-      headers: { "X-Consul-Token": "root" },
-      body: text,
-    };
-    return JSON.parse((await clock.until(server.send(request, server.host))).body);
-  };
+  const send = async (method: string, path: string, body: object | string = "") =>
+    JSON.parse((await server.call(`${method} /v1/${path}`, body, "root")).body);
   const policy = await send("PUT", "acl/policy", { Name: "orders", Rules: RULES });
   const token = await send("PUT", "acl/token", { Policies: [{ ID: policy.ID }] });
   await send("PUT", "kv/app/mode", "one");

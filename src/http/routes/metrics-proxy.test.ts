@@ -5,16 +5,17 @@
  */
 import { createServer } from "node:http";
 import { expect, test } from "vitest";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import { loadConfig } from "../../config/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { headerOf, type WireResponse } from "../testkit.ts";
+import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const PROXY = "/v1/internal/ui/metrics-proxy";
 const BACKEND = 'base_url = "http://127.0.0.1:9090"';
 
 /** Starts an agent, and a backend that responds with the URL and the headers of the request. */
-async function start(ui: string, others = ""): Promise<TestAgent> {
+async function start(ui: string, others = ""): Promise<SimAgent> {
   const agent = await startTestAgent(`ui_config { ${ui} } ${others}`);
   const backend = createServer(({ url, headers }, response) => {
     response.writeHead(url?.includes("bad") ? 422 : 200, { "Content-Type": "text/html" });
@@ -26,7 +27,7 @@ async function start(ui: string, others = ""): Promise<TestAgent> {
   );
   return agent;
 }
-const ask = (agent: TestAgent, path: string, headers = {}): Promise<WireResponse> =>
+const ask = (agent: SimAgent, path: string, headers = {}): Promise<WireResponse> =>
   agent.platform.clock.until(agent.send({ path: PROXY + path, headers }));
 
 test("forwards the path, the parameters and the added headers, but not those of the request", async () => {
@@ -75,17 +76,8 @@ test.each([
 test("needs a token in a header that reads all nodes and all services", async () => {
   const acl = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
   await using agent = await start(`metrics_proxy { ${BACKEND} }`, acl);
-  const create = async (kind: string, record: object): Promise<Record<string, string>> => {
-    const request = {
-      method: "PUT",
-      path: `/v1/acl/${kind}?token=root`,
-      body: JSON.stringify(record),
-    };
-    return JSON.parse((await agent.platform.clock.until(agent.send(request))).body) as Record<
-      string,
-      string
-    >;
-  };
+  const create = (kind: string, record: object) =>
+    agent.json<Record<string, string>>(`PUT /v1/acl/${kind}?token=root`, record);
   const [nodes, services] = ["node", "service"].map(
     (kind) => `${kind}_prefix "" { policy = "read" }`,
   );

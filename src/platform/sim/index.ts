@@ -3,6 +3,7 @@ export { DAMAGE_KINDS, drawDamage } from "./damage.ts";
 export type { Damage, SimDisk } from "./disk.ts";
 export {
   HostClock,
+  LONG_JOB_RATE,
   ProcessClock,
   processDisk,
   ProcessLifetime,

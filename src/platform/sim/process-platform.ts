@@ -17,7 +17,7 @@ import type { SimLinks } from "./links.ts";
 import { SimScheduler } from "./scheduler.ts";
 import type { SimPlatform } from "./sim-platform.ts";
 
-const LONG_JOB_RATE = 0.02;
+export const LONG_JOB_RATE = 0.02;
 
 /** The lifetime of a process: from its start until it exits or its machine crashes. */
 export class ProcessLifetime {
@@ -46,15 +46,18 @@ export interface ProcessOptions {
   readonly host: string;
   /** Speed of the process's clock relative to the simulation's. */
   readonly clockRate?: number;
+  /** The share of jobs that take virtual time. */
+  readonly longJobRate?: number;
 }
 
-export function processPlatform({ life, machine, host, clockRate = 1 }: ProcessOptions): Platform {
+export function processPlatform(options: ProcessOptions): Platform {
+  const { life, machine, host, clockRate = 1, longJobRate = LONG_JOB_RATE } = options;
   const hostClock = new HostClock(machine.clock, machine.network.links, host);
   const clock = new ProcessClock(hostClock, life, clockRate);
   return {
     ...machine,
     clock,
-    scheduler: new SimScheduler(clock, machine.random.fork("scheduler"), LONG_JOB_RATE),
+    scheduler: new SimScheduler(clock, machine.random.fork("scheduler"), longJobRate),
     disk: processDisk(machine.disk, life),
     random: machine.random.fork("life"),
     network: processNetwork(machine.network.at(host), life),

@@ -3,13 +3,13 @@
  */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
+import { startTestAgent } from "../../agent/testkit.ts";
 import { encode, toFrames } from "../../grpc/index.ts";
 import { readStream, requestText } from "../../http/testkit.ts";
-import { simPlatform } from "../../platform/sim/index.ts";
 import { PEERING, TRANSFER_LEADER } from "../../rpc/index.ts";
 import { SUBSCRIBE, type Event } from "./subscribe-proto.ts";
 import { connectGrpc, connectTo, eventsIn, soon, summaryOf, type Outcome } from "./testkit.ts";
+import { simWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-3333-4444-555555555555";
 const SECRET = "aaaaaaaa-0000-0000-0000-000000000001";
@@ -17,7 +17,7 @@ const ACL = `acl { enabled = true default_policy = "deny" tokens { initial_manag
 const BUNDLES = "Peering.TrustBundleListByService";
 const RESET = expect.stringMatching(/^Aborted /) as string;
 
-async function send(agent: TestAgent, method: string, path: string, body: unknown = {}) {
+async function send(agent: SimAgent, method: string, path: string, body: unknown = {}) {
   const url = `${path}${path.includes("?") ? "&" : "?"}token=${ROOT}`;
   const sent = agent.send({ method, path: url, body: JSON.stringify(body) });
   const response = await agent.platform.clock.until(sent);
@@ -220,17 +220,10 @@ describe("Subscribe", () => {
   });
 
   test("follows a service of another datacenter", async () => {
-    const world = simPlatform({ seed: 1 });
-    const start = (datacenter: string, host: string) => {
-      const own = simPlatform({ seed: host, hostname: datacenter, beside: world });
-      const platform = { ...own, network: world.network.at(host) };
-      const argv = ["-dev", `-bind=${host}`, `-client=${host}`, `-datacenter=${datacenter}`];
-      return startTestAgent("", { platform, argv });
-    };
-    await using near = await start("dc1", "10.0.0.1");
-    await using far = await start("dc2", "10.0.0.2");
-    const put = (path: string, body: object) =>
-      world.clock.until(far.send({ method: "PUT", path, body: JSON.stringify(body) }, "10.0.0.2"));
+    await using world = simWorld(1, { flags: ["-dev"] });
+    const near = await world.startAlone("near");
+    const far = await world.startAlone("far", { dc: "dc2" });
+    const put = (path: string, body: object) => far.call(`PUT ${path}`, body);
     const register = (Node: string) =>
       put("/v1/catalog/register", { Node, Address: "10.0.0.9", Service: { Service: "web" } });
     await put("/v1/agent/join/10.0.0.1?wan=1", {});

@@ -34,11 +34,11 @@ async function startServer(platform: SimPlatform, hcl = "", host = "127.0.0.1") 
   return {
     lines: agent.lines,
     get: async (path: string): Promise<unknown> => {
-      const { body } = await clock.until(agent.send({ path }));
+      const { body } = await agent.call(`GET ${path}`);
       return JSON.parse(Buffer.from(body, "latin1").toString());
     },
     put: (path: string, body: string) => clock.until(agent.put(path, body)),
-    [Symbol.asyncDispose]: () => clock.until(Promise.resolve(agent[Symbol.asyncDispose]())),
+    [Symbol.asyncDispose]: () => clock.until(agent.stop()),
   };
 }
 

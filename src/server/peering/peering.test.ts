@@ -189,10 +189,7 @@ describe("a peering", slow, () => {
     const { PeerID, PeerCAPems, ...before } = await west.peering("east");
     const token = { ...decodeToken(await north.tokenFor("west")), EstablishmentSecret: "wrong" };
     const body = JSON.stringify({ PeerName: "east", PeeringToken: encodeToken(token) });
-    const reply = west.agent.send(
-      { method: "POST", path: "/v1/peering/establish", body },
-      "10.0.0.2",
-    );
+    const reply = west.agent.send({ method: "POST", path: "/v1/peering/establish", body });
     await clock.run(500);
     expect(await west.peering("east")).toMatchObject({
       PeerID,

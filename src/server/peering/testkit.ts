@@ -2,16 +2,14 @@
  * Clusters of one development agent each on a simulated network, and a peer whose messages a test
  * writes.
  */
-import { expect } from "vitest";
-import { startTestAgent, type TestAgent } from "../../agent/testkit.ts";
 import { messageOf } from "../../errors/index.ts";
 import { decode, encode, GrpcChannel, type Encodable } from "../../grpc/index.ts";
 import type { PeeringInfo } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
-import { simPlatform } from "../../platform/sim/index.ts";
 import { PEERING } from "../../rpc/index.ts";
 import { STREAM_RESOURCES, type StreamMessage } from "./peer-stream-proto.ts";
 import { decodeToken, parseAddress } from "./peering-token.ts";
+import { simWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../ca/index.ts";
 import "./index.ts";
@@ -19,7 +17,7 @@ import "./index.ts";
 export const ROOT = "11111111-2222-3333-4444-555555555555";
 
 export interface TestCluster extends AsyncDisposable {
-  readonly agent: TestAgent;
+  readonly agent: SimAgent;
   /** @returns the status and the body */
   send(method: string, path: string, body?: unknown, token?: string): Promise<[number, string]>;
   /** @throws if the status is not 200 */
@@ -40,31 +38,18 @@ interface Entry {
 }
 
 export function peeringWorld() {
-  const world = simPlatform({ seed: "peering" });
+  const world = simWorld("peering", { flags: ["-dev"], token: ROOT, isBare: true });
   const { clock } = world;
-  let count = 0;
   async function start(name: string, hcl = ""): Promise<TestCluster> {
-    const host = `10.0.0.${(count += 1)}`;
-    const own = simPlatform({ seed: name, hostname: name, beside: world });
-    const platform = { ...own, network: world.network.at(host) };
-    const argv = ["-dev", `-bind=${host}`, `-client=${host}`, `-datacenter=${name}`];
-    const agent = await startTestAgent(hcl, { platform, argv });
-    const send: TestCluster["send"] = async (method, path, body, token = ROOT) => {
-      const text = body === undefined ? {} : { body: JSON.stringify(body) };
-      const request = {
-        method,
-        path: `/v1/${path}`,
-        headers: { "X-Consul-Token": token },
-        ...text,
-      };
-      const response = await clock.until(agent.send(request, host));
+    const host = `10.0.0.${world.agents.length + 1}`;
+    const platform = world.machine(host, name, name);
+    const agent = await world.add(name, { dc: name, host, hcl, platform }).startOrThrow();
+    const send: TestCluster["send"] = async (method, path, body, token) => {
+      const response = await agent.call(`${method} /v1/${path}`, JSON.stringify(body), token);
       return [response.status, response.body];
     };
-    const json = async <T>(method: string, path: string, body?: unknown): Promise<T> => {
-      const [status, text] = await send(method, path, body);
-      expect(status, `${path}: ${text}`).toBe(200);
-      return JSON.parse(text || "null") as T;
-    };
+    const json = <T>(method: string, path: string, body?: unknown) =>
+      agent.json<T>(`${method} /v1/${path}`, JSON.stringify(body));
     return {
       agent,
       send,

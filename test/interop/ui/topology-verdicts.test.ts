@@ -5,11 +5,12 @@
 import { Client, type Intention } from "@rollcall/client";
 import { expect, test } from "vitest";
 import { systemRuntime } from "../../../client/src/runtime.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
 import { SimRandom } from "../../../src/platform/sim/index.ts";
 import { readTopology } from "../../../ui/src/mesh/read-topology.ts";
 import { decisionText, type Edge } from "../../../ui/src/mesh/topology.ts";
 import { IS_FULL_SIZE } from "../harness/index.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const MESHES_PER_POLICY = IS_FULL_SIZE ? 50 : 4;
 const DENYING =
@@ -17,7 +18,7 @@ const DENYING =
 const JWT = { Providers: [{ Name: "idp" }] };
 const JWKS = Buffer.from('{"keys":[]}').toString("base64");
 
-function clientOf(agent: TestAgent): Client {
+function clientOf(agent: SimAgent): Client {
   const fetch = async (url: string, { method = "GET", body }: RequestInit): Promise<Response> => {
     const path = url.slice(url.indexOf("/v1/"));
     const sending = agent.send({ method, path, ...(typeof body === "string" ? { body } : {}) });

@@ -9,10 +9,11 @@ async function startWith(Rules: string) {
   const agent = await startTestAgent(
     `acl { enabled = true default_policy = "deny" enable_key_list_policy = true tokens { master = "${ROOT}" } }`,
   );
-  const put = (path: string, body: unknown) => agent.put(`${path}?token=${ROOT}`, body);
+  const plainPut = agent.put;
+  const put = (path: string, body: unknown) => plainPut(`${path}?token=${ROOT}`, body);
   await put("/v1/acl/policy", { Name: "p", Rules });
   await put("/v1/acl/token/00000000-0000-0000-0000-000000000002", { Policies: [{ Name: "p" }] });
-  return { ...agent, put };
+  return Object.assign(agent, { put });
 }
 
 test("get-tree lists readable keys without the access level list", async () => {
@@ -148,11 +149,7 @@ test("a prepared query sorts by the distance from the hidden node that has an ad
   }
   await agent.platform.clock.run(10_000);
   const create = { Name: "q", Service: { Service: "web" } };
-  await agent.send({
-    method: "POST",
-    path: `/v1/query?token=${ROOT}`,
-    body: JSON.stringify(create),
-  });
+  await agent.request("POST /v1/query", create, ROOT);
   const headers = { "x-forwarded-for": "10.0.9.5" };
   const { body } = await agent.send({ path: "/v1/query/q/execute?near=_ip", headers });
   expect(body.match(/mine\d|hidden/g)).toEqual(names.toReversed());

@@ -9,9 +9,7 @@ const ACL = `acl { enabled = true default_policy = "deny" tokens { initial_manag
 test("explains an access by the rules of a token, its roles, and the default policy", async () => {
   await using agent = await startTestAgent(ACL);
   const send = async (method: string, path: string, token: string, body?: object) => {
-    const headers = { "X-Consul-Token": token };
-    const text = body === undefined ? {} : { body: JSON.stringify(body) };
-    const response = await agent.send({ method, path: `/v1/acl/${path}`, headers, ...text });
+    const response = await agent.request(`${method} /v1/acl/${path}`, body, token);
     return response.status === 200 ? (JSON.parse(response.body) as unknown) : response.body;
   };
   const Rules = 'key_prefix "a/" { policy = "write" } key "a/b" { policy = "read" }';

@@ -13,13 +13,8 @@ async function startAgent(hcl = "", hasAgentToken = true) {
   const agent = await startTestAgent(`${hcl}
     acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${AGENT}" } }`);
   const { clock } = agent.platform;
-  const send = async (method: string, path: string, token = ROOT, body?: object) => {
-    const headers = { "X-Consul-Token": token };
-    const request = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
-    const response = await clock.until(agent.send(request));
-    expect(response.status, response.body).toBe(200);
-    return JSON.parse(response.body || "null") as never;
-  };
+  const send = (method: string, path: string, token = ROOT, body?: object) =>
+    agent.json<never>(`${method} ${path}`, body, token);
   const NodeIdentities = [{ NodeName: "n1", Datacenter: "dc1" }];
   if (hasAgentToken) await send("PUT", "/v1/acl/token", ROOT, { SecretID: AGENT, NodeIdentities });
   await clock.run(3 * MINUTE_MS);

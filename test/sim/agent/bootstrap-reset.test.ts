@@ -1,6 +1,7 @@
 /** The file `acl-bootstrap-reset` in the data directory of a server. */
 import { expect, test } from "vitest";
-import { startAgentCluster, writeFile } from "../../../src/agent/testkit.ts";
+import { writeFile } from "../../../src/agent/testkit.ts";
+import { startWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 test.each([
   ["INDEX\nINDEX\n", 200],
@@ -8,11 +9,9 @@ test.each([
   ["1\nINDEX\n", 500],
   ["index INDEX\n", 403],
 ])("the number at the start of the reset file %j counts: status %d", async (text, status) => {
-  await using cluster = await startAgentCluster(1, "acl { enabled = true }");
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1", { hcl: "acl { enabled = true }" });
   const leader = await cluster.leader();
-  const bootstrap = () =>
-    clock.until(leader.send({ method: "PUT", path: "/v1/acl/bootstrap" }, leader.host));
+  const bootstrap = () => leader.call("PUT /v1/acl/bootstrap");
   await bootstrap();
   const [index = ""] = /(?<=reset index: )\d+/.exec((await bootstrap()).body) ?? [];
   await writeFile(leader.platform, "/data/acl-bootstrap-reset", text.replaceAll("INDEX", index));

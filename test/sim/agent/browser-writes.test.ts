@@ -1,6 +1,7 @@
 /** Writes of the web UI behind a reverse proxy whose host name the agent does not know. */
 import { expect, test } from "vitest";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const USER = "22222222-2222-4222-8222-222222222222";
@@ -15,7 +16,7 @@ const FORWARDED = {
 const REPLACED = { Host: "127.0.0.1:8500", Origin: "http://consul.example.com" };
 const REJECTED = /^403 Rejected a write from a web page.*http_config\.allowed_hosts/;
 
-async function startAgentWith(defaultToken: string): Promise<TestAgent> {
+async function startAgentWith(defaultToken: string): Promise<SimAgent> {
   const tokens = `initial_management = "${ROOT}", default = "${defaultToken}"`;
   const agent = await startTestAgent(
     `acl { enabled = true, default_policy = "deny", tokens { ${tokens} } }`,
@@ -28,7 +29,7 @@ async function startAgentWith(defaultToken: string): Promise<TestAgent> {
   return agent;
 }
 
-async function write(agent: TestAgent, page: object, token: string, request = "PUT /v1/kv/a") {
+async function write(agent: SimAgent, page: object, token: string, request = "PUT /v1/kv/a") {
   const [method = "", path = ""] = request.split(" ");
   const headers = { ...page, "X-Consul-Token": token };
   const { status, body } = await agent.send({ method, path, headers, body: "{}" });

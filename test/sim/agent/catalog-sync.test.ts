@@ -6,7 +6,8 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { startCpuTimer } from "../../../src/platform/testkit.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const LOW = "22222222-2222-4333-8444-555555555555";
@@ -16,16 +17,14 @@ const LOW = "22222222-2222-4333-8444-555555555555";
  * the prefix `my`.
  */
 class AttackedAgent implements AsyncDisposable {
-  readonly #agent: TestAgent;
+  readonly #agent: SimAgent;
 
-  constructor(agent: TestAgent) {
+  constructor(agent: SimAgent) {
     this.#agent = agent;
   }
 
   async send(method: string, path: string, token: string, body?: object) {
-    const text = body === undefined ? {} : { body: JSON.stringify(body) };
-    const request = { method, path, headers: { "X-Consul-Token": token }, ...text };
-    return this.#agent.platform.clock.until(this.#agent.send(request));
+    return this.#agent.call(`${method} ${path}`, body, token);
   }
   async put(path: string, token: string, body?: object): Promise<void> {
     expect(await this.send("PUT", path, token, body)).toMatchObject({ status: 200 });

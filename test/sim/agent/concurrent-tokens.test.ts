@@ -5,7 +5,8 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { TAGS_OF_CONSUL_18 } from "../../../src/server/consul-1.8-testkit.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const WEB = "22222222-2222-4333-8444-555555555555";
@@ -17,16 +18,11 @@ const NODE = { Node: "external", Address: "10.0.0.2", SkipNodeUpdate: true };
 
 type Request = readonly [token: string, method: string, path: string, body?: object];
 
-let agent: TestAgent;
+let agent: SimAgent;
 
 function sendTogether(...requests: readonly Request[]) {
   const responses = requests.map(([token, method, path, body]) =>
-    agent.send({
-      method,
-      path,
-      headers: { "X-Consul-Token": token },
-      ...(body && { body: JSON.stringify(body) }),
-    }),
+    agent.request(`${method} ${path}`, body, token),
   );
   return agent.platform.clock.until(Promise.all(responses));
 }

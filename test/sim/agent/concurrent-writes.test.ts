@@ -1,34 +1,29 @@
 /** Writes that the leader of three servers receives before an earlier one is committed. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import {
-  startAgentCluster,
-  type AgentCluster,
-  type ClusterAgent,
-} from "../../../src/agent/testkit.ts";
+  startWorld,
+  type SimWorld,
+  type SimAgent,
+} from "../../../src/agent/simulation/world.testkit.ts";
 
 type Request = readonly [method: string, path: string, body?: object];
 
-let cluster: AgentCluster;
-let leader: ClusterAgent;
+let cluster: SimWorld;
+let leader: SimAgent;
 
 beforeEach(async () => {
-  cluster = await startAgentCluster(3, "connect { enabled = true }");
+  cluster = await startWorld("s1 s2 s3", { hcl: "connect { enabled = true }" });
   leader = await cluster.leader();
-  await cluster.world.clock.run(5000);
+  await cluster.clock.run(5000);
 });
 afterEach(() => cluster[Symbol.asyncDispose]());
 
 /** Sends the requests in this order, in the same instant. */
 async function send(...requests: readonly Request[]) {
-  const { clock } = cluster.world;
+  const { clock } = cluster;
   const pending = [];
   for (const [method, path, body] of requests) {
-    pending.push(
-      leader.send(
-        { method, path: `/v1/${path}`, body: body ? JSON.stringify(body) : "" },
-        leader.host,
-      ),
-    );
+    pending.push(leader.request(`${method} /v1/${path}`, body));
     await clock.settle();
   }
   return clock.until(Promise.all(pending));

@@ -63,7 +63,7 @@ test.each([
       configFileServiceRegistration: "aaaaaaaa-0000-0000-0000-000000000001",
       agentRecovery: "aaaaaaaa-0000-0000-0000-000000000008",
     });
-    await platform.clock.until(Promise.resolve(client[Symbol.asyncDispose]()));
+    await platform.clock.until(client.stop());
     for (const [path, text] of Object.entries(recorded.files)) {
       if (!/^(?:services|checks)\/\w+$/.test(path)) continue;
       expect(meaningOf(await readText(platform, `/data/${path}`)), path).toEqual(meaningOf(text));

@@ -16,7 +16,8 @@ import {
   fileNameOf as nameOf,
   oldFileNameOf,
 } from "../../../src/agent/local/registration-codec.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const KEY = Buffer.alloc(32, 7).toString("base64");
 const CLIENT = ["-data-dir=/data", "-bind=127.0.0.1"];
@@ -25,7 +26,7 @@ const CONFIG = `performance { raft_multiplier = 1 }
   acl { enabled = true enable_token_persistence = true tokens { agent_recovery = "leaked" } }
   service { name = "configured" }`;
 
-async function start(platform: SimPlatform, argv = SERVER): Promise<TestAgent> {
+async function start(platform: SimPlatform, argv = SERVER): Promise<SimAgent> {
   const agent = await platform.clock.until(startTestAgent(CONFIG, { platform, argv }));
   await platform.clock.run(3000);
   return agent;
@@ -34,7 +35,7 @@ async function start(platform: SimPlatform, argv = SERVER): Promise<TestAgent> {
 type Listed = Readonly<Record<"Port" | "Status" | "Notes", string>>;
 
 /** Returns all that the files decide, one line each. */
-async function describeAgent(running: TestAgent): Promise<string[]> {
+async function describeAgent(running: SimAgent): Promise<string[]> {
   const { agent, platform } = running;
   const list = async (path: string) =>
     Object.entries((await platform.clock.until(running.get(path))) as Record<string, Listed>);

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";
 import { headerOf } from "../../../src/http/testkit.ts";
 import { RpcPool } from "../../../src/rpc/index.ts";
-import { startAgentCluster } from "../../../src/agent/testkit.ts";
+import { startWorld, namesOf } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const SecretID = "22222222-2222-4222-8222-222222222222";
@@ -18,19 +18,19 @@ const ADDRESS = "10.9.0.1";
 
 /** Starts servers with the service `db`, and a client agent that has looked it up twice. */
 async function startDatacenter(dnsConfig = "", serverCount = 1) {
-  const cluster = await startAgentCluster(serverCount, acl(`initial_management = "${ROOT}"`));
+  const cluster = await startWorld(namesOf("s", serverCount), {
+    hcl: acl(`initial_management = "${ROOT}"`),
+  });
   await cluster.leader();
-  const { clock, network } = cluster.world;
-  const client = await cluster.addClient(
+  const { clock, network } = cluster;
+  const client = await cluster.startClient(
     `${acl(`dns = "${SecretID}"`)} dns_config { ${dnsConfig} }`,
   );
   // Within three minutes, the agent moves to a follower. A leader has no age until it steps down.
   await clock.run(serverCount > 1 ? 185_000 : 3000);
 
-  const send = (method: string, path: string, json?: object) => {
-    const [headers, body] = [{ "X-Consul-Token": ROOT }, JSON.stringify(json) ?? ""];
-    return clock.until(client.send({ method, path: `/v1/${path}`, headers, body }, client.host));
-  };
+  const send = (method: string, path: string, json?: object) =>
+    client.call(`${method} /v1/${path}`, json, ROOT);
   const write = async (...request: Parameters<typeof send>): Promise<void> => {
     expect(await send(...request)).toMatchObject({ status: 200 });
     await clock.run(100);
@@ -55,7 +55,7 @@ async function startDatacenter(dnsConfig = "", serverCount = 1) {
 
   const { mock, mockRestore } = vi.spyOn(RpcPool.prototype, "call");
   onTestFinished(mockRestore);
-  const hosts = cluster.agents.map(({ host }) => host);
+  const hosts = cluster.servers.map(({ host }) => host);
   return {
     clock,
     send,

@@ -5,13 +5,10 @@
  * @module-tag ci
  */
 import { expect, test } from "vitest";
-import {
-  startAgentCluster,
-  startTestAgent,
-  type ClusterAgent,
-} from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
 import { classifyError, UNKNOWN_EFFECT } from "../../../src/errors/index.ts";
 import { MISLEADING_NAMES } from "../../../src/errors/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const NO_SESSION = "22222222-2222-4222-8222-222222222222";
@@ -58,9 +55,8 @@ function requestsAbout(name: string): Request[] {
 }
 
 /** Returns the status of a response, and the meaning of each error in it. */
-async function outcomeOf(agent: ClusterAgent, name: string, [method, path, json]: Request) {
-  const sent = { method, path, body: json === undefined ? "" : JSON.stringify(json) };
-  const { status, body } = await agent.platform.clock.until(agent.send(sent, agent.host));
+async function outcomeOf(agent: SimAgent, name: string, [method, path, json]: Request) {
+  const { status, body } = await agent.call(`${method} ${path}`, JSON.stringify(json));
   const texts =
     status === 409 ? (JSON.parse(body) as TxnErrors).Errors.map(({ What }) => What) : [body];
   const meanings = (status === 200 ? [] : texts).map((text) => {
@@ -76,14 +72,14 @@ test.each([
   ["deny", [403, 403]],
   ["allow", [404, 200]],
 ])("with the default policy %s, no name changes a status or a meaning", async (policy, ofKey) => {
-  await using cluster = await startAgentCluster(1, aclOf(policy));
+  await using cluster = await startWorld("s1", { hcl: aclOf(policy) });
   const server = await cluster.leader();
-  const client = await cluster.addClient(aclOf(policy));
-  await cluster.world.clock.run(3000);
+  const client = await cluster.startClient(aclOf(policy));
+  await cluster.clock.run(3000);
   const headers = { "X-Consul-Token": ROOT };
   const body = JSON.stringify({ Node: "x", Address: "10.9.0.1" });
   const register = { method: "PUT", path: "/v1/catalog/register", headers, body };
-  await cluster.world.clock.until(server.send(register, server.host));
+  await cluster.clock.until(server.send(register));
 
   for (const agent of [client, server]) {
     const outcomesOf = async (name: string) => {
@@ -104,8 +100,7 @@ test("a client agent that has never reached a server does not blame the token", 
   const argv = ["-data-dir=/data", "-bind=127.0.0.1", "-node=c1"];
   await using agent = await startTestAgent(aclOf("deny"), { argv });
   const get = async (path: string, token: string) => {
-    const sending = agent.send({ path, headers: { "X-Consul-Token": token } });
-    const { status, body } = await agent.platform.clock.until(sending);
+    const { status, body } = await agent.call(`GET ${path}`, undefined, token);
     return [status, classifyError(body).reason];
   };
 

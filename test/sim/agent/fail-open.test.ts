@@ -7,19 +7,18 @@
 import { expect, test } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";
 import { headerOf } from "../../../src/http/testkit.ts";
-import { startAgentCluster } from "../../../src/agent/testkit.ts";
+import { startWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 const PASSING = "/v1/health/service/web?passing";
 
 async function startDatacenter(hcl = "") {
-  const cluster = await startAgentCluster(1, "");
+  const cluster = await startWorld("s1");
   const server = await cluster.leader();
-  const { clock, network } = cluster.world;
-  let client = await cluster.addClient(hcl);
+  const { clock, network } = cluster;
+  let client = await cluster.startClient(hcl);
   await clock.run(3000);
   const put = async (path: string, body: object): Promise<void> => {
-    const request = { method: "PUT", path, body: JSON.stringify(body) };
-    expect((await clock.until(server.send(request, server.host))).status).toBe(200);
+    await server.json(`PUT ${path}`, body);
     await clock.run(100);
   };
   const setStatus = (Status: string) =>
@@ -30,7 +29,7 @@ async function startDatacenter(hcl = "") {
       Check: { Name: "ready", ServiceID: "web", Status },
     });
   await setStatus("critical");
-  const send = (path: string) => client.send({ path }, client.host);
+  const send = (path: string) => client.send({ path });
   return {
     clock,
     send,

@@ -8,7 +8,7 @@ import { testMemory } from "../../../src/limits/testkit.ts";
 import { ZERO_KV_ENTRY } from "../../../src/model/index.ts";
 import { noLogger } from "../../../src/platform/index.ts";
 import { plaintextRpc, RpcPool } from "../../../src/rpc/index.ts";
-import { startAgentCluster, type ClusterAgent } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const secretOf = (number: number): string =>
   `11111111-2222-4333-8444-${String(number).padStart(12, "0")}`;
@@ -28,7 +28,7 @@ const HCL = `
     request_limits { mode = "enforcing" write_rate = ${WRITE_RATE} }
   }`;
 
-type Agents = Readonly<Record<"leader" | "follower" | "c1" | "c2" | "c3", ClusterAgent>>;
+type Agents = Readonly<Record<"leader" | "follower" | "c1" | "c2" | "c3", SimAgent>>;
 type Sender = readonly [agent: keyof Agents, token: string];
 type Case = readonly [name: string, flood: (at: number) => Sender, other: Sender];
 
@@ -47,16 +47,14 @@ const MORE_CASES: readonly Case[] = [
 ];
 
 async function runFlood([, floodOf, other]: Case, writeCount: number): Promise<void> {
-  await using cluster = await startAgentCluster(3, HCL);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: HCL });
+  const { clock } = cluster;
   const leader = await cluster.leader();
-  const follower = cluster.agents.find((agent) => agent !== leader) ?? leader;
-  const add = () => cluster.addClient(HCL);
+  const follower = cluster.servers.find((agent) => agent !== leader) ?? leader;
+  const add = () => cluster.startClient(HCL);
   const agents: Agents = { leader, follower, c1: await add(), c2: await add(), c3: await add() };
-  const put = async ([name, token]: Sender, path: string, body = ""): Promise<number> => {
-    const request = { method: "PUT", path, body, headers: { "X-Consul-Token": token } };
-    return (await agents[name].send(request, agents[name].host)).status;
-  };
+  const put = async ([name, token]: Sender, path: string, body = ""): Promise<number> =>
+    (await agents[name].request(`PUT ${path}`, body, token)).status;
   await clock.run(20_000);
   for (const SecretID of [NOISY, QUIET]) {
     const created = put(["leader", ROOT], "/v1/acl/token", JSON.stringify({ SecretID }));
@@ -94,10 +92,10 @@ test.for([SAME_AGENT])(`${TITLE}: 100 of 100`, { tags: "nightly", timeout: 600_0
 test("the leader tells the sources behind a follower apart", async () => {
   const hcl = `disable_coordinates = true performance { rpc_hold_timeout = "1ms" }
     limits { request_limits { mode = "enforcing" write_rate = 1 } }`;
-  await using cluster = await startAgentCluster(2, hcl);
-  const { clock, network, scheduler } = cluster.world;
+  await using cluster = await startWorld("s1 s2", { hcl });
+  const { clock, network, scheduler } = cluster;
   const leader = await cluster.leader();
-  const { name, host } = cluster.agents.find((agent) => agent !== leader) ?? leader;
+  const { name, host } = cluster.servers.find((agent) => agent !== leader) ?? leader;
   await clock.run(20_000);
   const countWritten = async (source: string, length: number): Promise<number> => {
     const { connect: dial } = plaintextRpc(network.at(source));

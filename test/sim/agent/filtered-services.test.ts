@@ -1,10 +1,11 @@
 /** The list of services with a filter, as Prometheus requests it. */
 import { expect, test } from "vitest";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const LIST = `/v1/catalog/services?consistent&filter=${encodeURIComponent('NodeMeta.env == "new"')}`;
 
-const register = (agent: TestAgent, env: string, fields: object = {}): Promise<void> =>
+const register = (agent: SimAgent, env: string, fields: object = {}): Promise<void> =>
   agent.platform.clock.until(
     agent.put("/v1/catalog/register", {
       Node: "p1",
@@ -14,7 +15,7 @@ const register = (agent: TestAgent, env: string, fields: object = {}): Promise<v
     }),
   );
 
-async function startWithExporter(): Promise<TestAgent> {
+async function startWithExporter(): Promise<SimAgent> {
   const agent = await startTestAgent("");
   await agent.platform.clock.run(5000);
   await register(agent, "old", { Service: { Service: "exporter" } });
@@ -33,7 +34,7 @@ test("lists a service as soon as its node matches the filter", async () => {
 test("a blocking query returns when the node changes, but not for a check or a node without services", async () => {
   await using agent = await startWithExporter();
   const { clock } = agent.platform;
-  const { headers } = await clock.until(agent.send({ path: LIST }));
+  const { headers } = await agent.call(`GET ${LIST}`);
   const bodies: unknown[] = [];
   const path = `${LIST}&index=${new Map(headers).get("X-Consul-Index")}`;
   void agent.get(path).then((body) => bodies.push(body));

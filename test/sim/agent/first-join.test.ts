@@ -1,10 +1,8 @@
 /** Requests that a client agent receives before its first join has ended. */
 import { expect, test } from "vitest";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { simWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 const SERVER = "10.0.0.1";
-const CLIENT = "10.0.0.2";
 const NO_SERVERS = "500 No known Consul servers";
 
 /**
@@ -12,29 +10,20 @@ const NO_SERVERS = "500 No known Consul servers";
  * `start_join`.
  */
 async function setup(hcl: string) {
-  const world = simPlatform({ seed: "first join", hostname: "s" });
-  const server = await startTestAgent("", {
-    platform: world,
-    argv: ["-dev", `-bind=${SERVER}`, `-client=${SERVER}`],
-  });
-  await server.send({ method: "PUT", path: "/v1/kv/a", body: "v" }, SERVER);
-  const machine = simPlatform({ seed: "client", hostname: "c", beside: world });
-  const client = await startTestAgent(hcl, {
-    platform: { ...machine, network: world.network.at(CLIENT) },
-    argv: ["-data-dir=/data", `-bind=${CLIENT}`, `-client=${CLIENT}`],
-  });
+  const world = simWorld("first join");
+  const server = await world.startAlone("s", { flags: ["-dev"] });
+  await server.put("/v1/kv/a", "v");
+  const client = await world.startAlone("c", { hcl });
   const { clock } = world;
   const startedAt = clock.now();
   const response = client
-    .send({ path: "/v1/kv/a?raw" }, CLIENT)
+    .send({ path: "/v1/kv/a?raw" })
     .then(({ status, body }) => ({ text: `${status} ${body}`, waitedMs: clock.now() - startedAt }));
   return {
     clock,
     response,
     join: () => client.agent.joinConfigured("lan"),
-    async [Symbol.asyncDispose]() {
-      for (const agent of [client, server]) await agent[Symbol.asyncDispose]();
-    },
+    [Symbol.asyncDispose]: world[Symbol.asyncDispose],
   };
 }
 

@@ -5,23 +5,19 @@
  */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import {
-  startAgentCluster,
-  startTestAgent,
-  writeFile,
-  type ClusterAgent,
-} from "../../../src/agent/testkit.ts";
+import { startTestAgent, writeFile } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const QUOTA = "limits { storage_max_bytes = 100000 }";
 
 test("limits.storage_max_bytes makes all agents refuse new data with status 507, while checks still report", async () => {
-  await using cluster = await startAgentCluster(2, QUOTA);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1 s2", { hcl: QUOTA });
+  const { clock } = cluster;
   const leader = await cluster.leader();
-  const client = await cluster.addClient("");
+  const client = await cluster.startClient();
   await clock.run(5000);
-  const send = (to: ClusterAgent, method: string, path: string, body: unknown = "") =>
-    clock.until(to.send({ method, path: `/v1/${path}`, body: JSON.stringify(body) }, to.host));
+  const send = (to: SimAgent, method: string, path: string, body: unknown = "") =>
+    to.call(`${method} /v1/${path}`, JSON.stringify(body));
   const read = async (path: string) =>
     JSON.parse((await send(leader, "GET", path)).body) as unknown;
   const ttl = (CheckID: string) => ({ CheckID, TTL: "1h", Status: "passing" });
@@ -46,7 +42,7 @@ test("limits.storage_max_bytes makes all agents refuse new data with status 507,
       });
     while ((await put()).status === 200);
   }
-  for (const agent of [...cluster.agents, client]) {
+  for (const agent of [...cluster.servers, client]) {
     const refusals = [
       await send(agent, "PUT", "kv/new", "value"),
       await send(agent, "PUT", "txn", [{ KV: { Verb: "set", Key: "new", Value: "eA==" } }]),
@@ -64,7 +60,7 @@ test("limits.storage_max_bytes makes all agents refuse new data with status 507,
   expect(await read("operator/autopilot/health")).toMatchObject({
     Storage: { QuotaBytes: 100_000 },
   });
-  for (const { lines } of cluster.agents) expect(lines.join()).toContain("storage is nearly full");
+  for (const { lines } of cluster.servers) expect(lines.join()).toContain("storage is nearly full");
   await clock.run(10_000);
   const metrics = leader.agent.dumpMetrics();
   expect(metrics).toMatch(/limits\.exceeded.*storage/);
@@ -104,9 +100,7 @@ test("a cluster whose KV store a token has filled still locks, registers and tak
     'acl { enabled = true default_policy = "deny" tokens { initial_management = "root" default = "root" } }';
   await using running = await startTestAgent(`${acl} limits { storage_max_bytes = 500000 }`);
   const send = (method: string, path: string, body: unknown = "") =>
-    running.platform.clock.until(
-      running.send({ method, path: `/v1/${path}`, body: JSON.stringify(body) }),
-    );
+    running.call(`${method} /v1/${path}`, JSON.stringify(body));
   const put = async (path: string, body: unknown = "") => {
     const response = await send("PUT", path, body);
     expect(response, path).toMatchObject({ status: 200 });
@@ -186,7 +180,7 @@ test("a server announces its quota, and is unhealthy while its state exceeds it"
   const argv = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
   await using server = await startTestAgent("", { platform, argv: [...argv, "-config-dir=/etc"] });
   const send = async (method: string, path: string, body = "") =>
-    (await clock.until(server.send({ method, path: `/v1/${path}`, body }))).body;
+    (await server.call(`${method} /v1/${path}`, body)).body;
   const read = async (path: string) => {
     await clock.run(10_000);
     return JSON.parse(await send("GET", path)) as unknown;
@@ -209,8 +203,7 @@ test("a server announces its quota, and is unhealthy while its state exceeds it"
 
 test("keys with ever new names do not fill the storage if they are deleted again", async () => {
   await using agent = await startTestAgent(QUOTA);
-  const send = (method: string, path: string) =>
-    agent.platform.clock.until(agent.send({ method, path: `/v1/kv/${path}` }));
+  const send = (method: string, path: string) => agent.call(`${method} /v1/kv/${path}`);
   const indexOfJobs = async () =>
     Number(new Map((await send("GET", "jobs/?keys")).headers).get("X-Consul-Index"));
   await send("PUT", "jobs/stays");
@@ -226,8 +219,7 @@ test("keys with ever new names do not fill the storage if they are deleted again
 
 test("the index of a prefix does not go back when its tombstone is reaped early", async () => {
   await using agent = await startTestAgent(QUOTA);
-  const send = (method: string, path: string) =>
-    agent.platform.clock.until(agent.send({ method, path: `/v1/kv/${path}` }));
+  const send = (method: string, path: string) => agent.call(`${method} /v1/kv/${path}`);
   const indexOfQuiet = async () =>
     Number(new Map((await send("GET", "quiet/?keys")).headers).get("X-Consul-Index"));
   await send("PUT", "quiet/stays");

@@ -12,7 +12,8 @@ import { PREVIOUS_VERSION } from "../../../src/model/index.ts";
 import { noLogger } from "../../../src/platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
 import { poolProfile } from "../../../src/agent/pools/gossip-pool.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { simWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const KEY = Buffer.alloc(16, 1).toString("base64");
 const OTHER_KEY = Buffer.alloc(16, 2).toString("base64");
@@ -28,10 +29,10 @@ const createSecondPlatform = (platform: SimPlatform): SimPlatform =>
 
 const MODES = {
   "-dev": ["-dev"],
-  "-server": ["-server", "-bootstrap-expect=1", "-data-dir=/data"],
-  client: ["-data-dir=/data"],
+  "-server": ["-server", "-bootstrap-expect=1"],
+  client: [],
   /** A server without a cluster, which can share its pools with another server. */
-  joining: ["-server", "-data-dir=/data"],
+  joining: ["-server"],
 };
 
 async function start(
@@ -39,23 +40,18 @@ async function start(
   platform: SimPlatform,
   hcl = "",
   mode: keyof typeof MODES = "-dev",
-): Promise<TestAgent> {
-  const host = HOSTS[name];
-  const argv = [...MODES[mode], `-node=${name}`, `-bind=${host}`, `-client=${host}`];
-  const running = await startTestAgent(`${QUICK}\n${hcl}`, { platform, argv });
-  const stop = async (): Promise<void> => running[Symbol.asyncDispose]();
-  return { ...running, [Symbol.asyncDispose]: () => platform.clock.until(stop()) };
+): Promise<SimAgent> {
+  const world = simWorld(name, { beside: platform, hcl: QUICK, isBare: true, isServer: false });
+  const agent = world.add(name, { platform, host: HOSTS[name], hcl, flags: MODES[mode] });
+  return Object.assign(await agent.startOrThrow(), {
+    [Symbol.asyncDispose]: world[Symbol.asyncDispose],
+  });
 }
 
 /** Returns the status of each member in an agent's list. */
-async function membersOf(
-  running: TestAgent,
-  name: Name,
-  pool = "",
-): Promise<Record<string, number>> {
-  const { status, body } = await running.send(
-    { path: `/v1/agent/members${pool === "wan" ? "?wan=1" : ""}` },
-    HOSTS[name],
+async function membersOf(running: SimAgent, pool = ""): Promise<Record<string, number>> {
+  const { status, body } = await running.request(
+    `GET /v1/agent/members${pool === "wan" ? "?wan=1" : ""}`,
   );
   expect(status).toBe(200);
   const members = JSON.parse(body) as { readonly Name: string; readonly Status: number }[];
@@ -91,8 +87,8 @@ test("start_join and start_join_wan join once, and fail if no member responds", 
   await expect(b.agent.joinConfigured("lan")).resolves.toBe(1);
   await expect(b.agent.joinConfigured("wan")).resolves.toBe(1);
   await clock.run(1000);
-  expect(await membersOf(a, "a")).toEqual(BOTH);
-  expect(await membersOf(a, "a", "wan")).toEqual(BOTH_WAN);
+  expect(await membersOf(a)).toEqual(BOTH);
+  expect(await membersOf(a, "wan")).toEqual(BOTH_WAN);
 
   await using isolated = await startTestAgent('start_join = ["10.0.0.9"]', {
     argv: ["-dev", "-bind=10.0.0.3", "-client=10.0.0.3"],
@@ -115,9 +111,9 @@ test.each([
     );
     await platform.clock.run(6000);
     await using a = await start("a", platform, "", "joining");
-    expect(await membersOf(a, "a", pool)).not.toHaveProperty(pool === "wan" ? "b.dc1" : "b");
+    expect(await membersOf(a, pool)).not.toHaveProperty(pool === "wan" ? "b.dc1" : "b");
     await platform.clock.run(2000);
-    expect(await membersOf(a, "a", pool)).toEqual(pool === "wan" ? BOTH_WAN : BOTH);
+    expect(await membersOf(a, pool)).toEqual(pool === "wan" ? BOTH_WAN : BOTH);
     expect(b.lines.filter((line) => line.includes("Join cluster failed"))).toHaveLength(1);
 
     await using c = await startTestAgent(`${join} = ["10.0.0.9"], ${interval} = "1s", ${max} = 2`, {
@@ -139,12 +135,12 @@ test("serf_lan and serf_wan are the bind addresses of the pools", async () => {
   );
   await using b = await start("b", createSecondPlatform(platform), "", "joining");
   const joined = (address: string, pool: string) =>
-    b.send({ method: "PUT", path: `/v1/agent/join/${address}${pool}` }, HOSTS.b);
+    b.send({ method: "PUT", path: `/v1/agent/join/${address}${pool}` });
   expect((await joined(HOSTS.a, "")).status).toBe(500);
   expect((await joined("10.0.0.21", "")).status).toBe(200);
   expect((await joined("10.0.0.21", "?wan=1")).status).toBe(500);
   expect((await joined("10.0.0.22", "?wan=1")).status).toBe(200);
-  expect(await membersOf(a, "a", "wan")).toMatchObject(BOTH_WAN);
+  expect(await membersOf(a, "wan")).toMatchObject(BOTH_WAN);
 });
 
 test.each([
@@ -157,10 +153,10 @@ test.each([
   ] as const) {
     await using both = await startPair(`${key} = ["${network}"]`, "");
     const path = `/v1/agent/join/${HOSTS.b}${pool === "wan" ? "?wan=1" : ""}`;
-    expect((await both.a.send({ method: "PUT", path }, HOSTS.a)).status).toBe(status);
+    expect((await both.a.send({ method: "PUT", path })).status).toBe(status);
     await both.clock.run(1000);
     const memberName = pool === "wan" ? "b.dc1" : "b";
-    expect(memberName in (await membersOf(both.a, "a", pool))).toBe(status === 200);
+    expect(memberName in (await membersOf(both.a, pool))).toBe(status === 200);
   }
 });
 
@@ -173,7 +169,7 @@ test("encrypt rejects members with another key, or without one", async () => {
       () => false,
     );
     await clock.run(1000);
-    expect(await membersOf(a, "a")).toEqual(isJoined ? BOTH : { a: ALIVE });
+    expect(await membersOf(a)).toEqual(isJoined ? BOTH : { a: ALIVE });
     return isJoined;
   };
   const encrypt = `encrypt = "${KEY}"`;
@@ -197,17 +193,13 @@ test.each([
   const platform = createPlatform();
   const { clock } = platform;
   const a = await start("a", platform, hcl, "-server");
-  const write = { method: "PUT", path: "/v1/kv/key", body: "value" };
-  await clock.until(a.send(write, HOSTS.a));
-  const b = await startTestAgent(`${hcl}\nretry_join = ["${HOSTS.a}"]`, {
-    platform: createSecondPlatform(platform),
-    argv: ["-server", "-data-dir=/data", "-node=b", `-bind=${HOSTS.b}`, `-client=${HOSTS.b}`],
-  });
+  await a.call("PUT /v1/kv/key", "value");
+  const joining = `${hcl}\nretry_join = ["${HOSTS.a}"]`;
+  const b = await start("b", createSecondPlatform(platform), joining, "joining");
   await clock.run(10_000);
-  const read = { path: "/v1/kv/key?raw&stale" };
-  expect(await clock.until(b.send(read, HOSTS.b))).toMatchObject({ body: "value" });
-  await clock.until(Promise.resolve(b[Symbol.asyncDispose]()));
-  await clock.until(Promise.resolve(a[Symbol.asyncDispose]()));
+  expect(await b.call("GET /v1/kv/key?raw&stale")).toMatchObject({ body: "value" });
+  await clock.until(b.stop());
+  await clock.until(a.stop());
 });
 
 test("disable_keyring_file does not write the key to disk", async () => {
@@ -265,8 +257,7 @@ test("a server without other members keeps a rotated key", async () => {
       ["PUT", KEY],
       ["DELETE", OTHER_KEY],
     ] as const) {
-      const request = { method, path: "/v1/operator/keyring", body: JSON.stringify({ Key }) };
-      expect(await platform.clock.until(a.send(request, HOSTS.a))).toMatchObject({ status: 200 });
+      await a.json(`${method} /v1/operator/keyring`, { Key });
     }
   }
   const third = Buffer.alloc(16, 3).toString("base64");
@@ -310,34 +301,29 @@ test(
     await b.agent.joinConfigured("wan");
     await b[Symbol.asyncDispose]();
     await clock.run(60_000);
-    expect(await membersOf(a, "a")).toEqual({ a: ALIVE, b: FAILED });
+    expect(await membersOf(a)).toEqual({ a: ALIVE, b: FAILED });
     await clock.run(3_600_000);
-    expect(await membersOf(a, "a")).toEqual({ a: ALIVE });
-    expect(await membersOf(a, "a", "wan")).toEqual({ "a.dc1": ALIVE, "b.dc1": FAILED });
+    expect(await membersOf(a)).toEqual({ a: ALIVE });
+    expect(await membersOf(a, "wan")).toEqual({ "a.dc1": ALIVE, "b.dc1": FAILED });
     await clock.run(3_600_000);
-    expect(await membersOf(a, "a", "wan")).toEqual({ "a.dc1": ALIVE });
+    expect(await membersOf(a, "wan")).toEqual({ "a.dc1": ALIVE });
   },
 );
 
 test("advertise_reconnect_timeout: a client can be removed sooner, also from the catalog", async () => {
   const platform = createPlatform();
   await using a = await start("a", platform);
-  const b = await startTestAgent(
-    `${QUICK}\nadvertise_reconnect_timeout = "5m", start_join = ["${HOSTS.a}"]`,
-    {
-      platform: createSecondPlatform(platform),
-      argv: ["-data-dir=/data", "-node=b", `-bind=${HOSTS.b}`, `-client=${HOSTS.b}`],
-    },
-  );
+  const hcl = `advertise_reconnect_timeout = "5m", start_join = ["${HOSTS.a}"]`;
+  const b = await start("b", createSecondPlatform(platform), hcl, "client");
   await b.agent.joinConfigured("lan");
   await platform.clock.run(1000);
   await b[Symbol.asyncDispose]();
   const nodes = async (): Promise<unknown> =>
-    (JSON.parse((await a.send({ path: "/v1/catalog/nodes" }, HOSTS.a)).body) as unknown[]).length;
+    (JSON.parse((await a.send({ path: "/v1/catalog/nodes" })).body) as unknown[]).length;
   await platform.clock.run(240_000);
-  expect([await membersOf(a, "a"), await nodes()]).toEqual([{ a: ALIVE, b: FAILED }, 2]);
+  expect([await membersOf(a), await nodes()]).toEqual([{ a: ALIVE, b: FAILED }, 2]);
   await platform.clock.run(120_000);
-  expect([await membersOf(a, "a"), await nodes()]).toEqual([{ a: ALIVE }, 1]);
+  expect([await membersOf(a), await nodes()]).toEqual([{ a: ALIVE }, 1]);
 });
 
 test.each(["-dev", "joining"] as const)(
@@ -346,12 +332,9 @@ test.each(["-dev", "joining"] as const)(
     const platform = createPlatform();
     await using a = await start("a", platform);
     await using b = await start("b", createSecondPlatform(platform), "", mode);
-    const { body } = await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}` }, HOSTS.b);
+    const { body } = await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}` });
     expect(body).toContain('"-dev -server=false"');
-    expect([await membersOf(a, "a"), await membersOf(b, "b")]).toEqual([
-      { a: ALIVE },
-      { b: ALIVE },
-    ]);
+    expect([await membersOf(a), await membersOf(b)]).toEqual([{ a: ALIVE }, { b: ALIVE }]);
   },
 );
 
@@ -360,7 +343,7 @@ test("rejoin_after_leave: whether an agent rejoins its pool after it has left", 
     const platform = createPlatform();
     const first = await start("a", platform, hcl, "-server");
     await using b = await start("b", createSecondPlatform(platform), "server = false");
-    await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}` }, HOSTS.b);
+    await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}` });
     await platform.clock.run(1000);
     const left = first.agent.leave();
     await platform.clock.run(20_000);
@@ -368,7 +351,7 @@ test("rejoin_after_leave: whether an agent rejoins its pool after it has left", 
     await first[Symbol.asyncDispose]();
     await using again = await start("a", platform, hcl, "-server");
     await platform.clock.run(5000);
-    return "b" in (await membersOf(again, "a"));
+    return "b" in (await membersOf(again));
   };
   expect(await rejoins("rejoin_after_leave = true")).toBe(true);
   expect(await rejoins("rejoin_after_leave = false")).toBe(false);
@@ -406,10 +389,9 @@ test("a request for a datacenter whose server has stopped fails at once, before 
   const platform = createPlatform();
   await using a = await start("a", platform);
   const b = await start("b", createSecondPlatform(platform), 'datacenter = "dc2"');
-  await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}?wan=1` }, HOSTS.b);
+  await b.send({ method: "PUT", path: `/v1/agent/join/${HOSTS.a}?wan=1` });
   await platform.clock.run(1000);
-  const read = async () =>
-    (await platform.clock.until(a.send({ path: "/v1/kv/a?dc=dc2" }, HOSTS.a))).status;
+  const read = async () => (await a.call("GET /v1/kv/a?dc=dc2")).status;
   expect(await read()).toBe(404);
   await b[Symbol.asyncDispose]();
   const stoppedAt = platform.clock.now();
@@ -446,6 +428,6 @@ test.each([
   });
   await clock.until(other.join([`${HOSTS.a}:${pool === "wan" ? 8302 : 8301}`]));
   await clock.run(2000);
-  expect("b" in (await membersOf(a, "a", pool))).toBe(isAdmitted);
+  expect("b" in (await membersOf(a, pool))).toBe(isAdmitted);
   expect(a.lines.join().includes("upgrade all agents to Rollcall")).toBe(!isAdmitted);
 });

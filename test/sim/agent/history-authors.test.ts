@@ -6,30 +6,21 @@
 import { expect, test } from "vitest";
 import { encodeTags } from "../../../src/gossip/serf/wire/index.ts";
 import { encodeGossipMessage } from "../../../src/gossip/wire/index.ts";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const HCL = `performance { raft_multiplier = 1 } disable_coordinates = true
   acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}" } }`;
 
-async function send(
-  at: TestAgent & { host?: string },
-  request: string,
-  body = "",
-  token = ROOT,
-): Promise<string> {
-  const [method = "", path = ""] = request.split(" ");
-  const sent = at.send(
-    { method, path: `/v1/${path}`, headers: { "X-Consul-Token": token }, body },
-    at.host,
-  );
-  const response = await at.platform.clock.until(sent);
+async function send(at: SimAgent, request: string, body = "", token = ROOT): Promise<string> {
+  const response = await at.call(request.replace(" ", " /v1/"), body, token);
   expect(response.status, `${request}: ${response.body}`).toBe(200);
   return response.body;
 }
 
 /** Returns the changes of keys, oldest first. */
-async function changesOf(at: TestAgent): Promise<string[]> {
+async function changesOf(at: SimAgent): Promise<string[]> {
   const { Changes } = JSON.parse(await send(at, "GET history?kind=key")) as {
     Changes: { Action: string; Name: string; Author?: { AccessorID: string } }[];
   };
@@ -60,8 +51,8 @@ test("a delete by an expired session has the author of the session", async () =>
 });
 
 test("a server that exists only in gossip stops neither authors nor keys with a TTL", async () => {
-  await using cluster = await startAgentCluster(3, HCL);
-  const { clock, network } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: HCL });
+  const { clock, network } = cluster;
   const leader = await cluster.leader();
   await clock.run(1000);
   const [member] = JSON.parse(await send(leader, "GET agent/members")) as [
@@ -148,7 +139,7 @@ test("a write that combines the changes of two callers names neither as its auth
   const definition = (Port: number): string => JSON.stringify({ Name: "orders", Port, Check });
   await send(agent, "PUT agent/service/register", definition(1));
   const start = (path: string, body: string, token: string) =>
-    agent.send({ method: "PUT", path, headers: { "X-Consul-Token": token }, body });
+    agent.request(`PUT ${path}`, body, token);
   // The first request occupies the sync, so the next sync writes both other changes.
   await agent.platform.clock.until(
     Promise.all([

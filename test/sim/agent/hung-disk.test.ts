@@ -1,29 +1,27 @@
 /** Each call to the disk of an agent hangs, in virtual time. */
 import { expect, test } from "vitest";
 import { DISK_DEADLINE_MS } from "../../../src/platform/index.ts";
-import { startAgentCluster, type ClusterAgent } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const KEYS = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64"));
 const CONFIG = `encrypt = "${KEYS[0]}" performance { raft_multiplier = 1 }`;
 const ALIVE = 1;
 const LEFT = 3;
 
-function send(agent: ClusterAgent, line: string, body?: object, maxMs = DISK_DEADLINE_MS + 1000) {
-  const [method = "", path = ""] = line.split(" ");
-  const request = { method, path, body: body === undefined ? "" : JSON.stringify(body) };
-  return agent.platform.clock.until(agent.send(request, agent.host), maxMs);
+function send(agent: SimAgent, line: string, body?: object, maxMs = DISK_DEADLINE_MS + 1000) {
+  return agent.platform.clock.until(agent.request(line, body), maxMs);
 }
-const get = async (agent: ClusterAgent, path: string): Promise<unknown> =>
+const get = async (agent: SimAgent, path: string): Promise<unknown> =>
   JSON.parse((await send(agent, `GET ${path}`)).body);
 
 test(
   "a client agent refuses changes of its files, keeps its checks and gossip, and recovers",
   { tags: "ci" },
   async () => {
-    await using cluster = await startAgentCluster(1, CONFIG);
+    await using cluster = await startWorld("s1", { hcl: CONFIG });
     const server = await cluster.leader();
-    const client = await cluster.addClient(CONFIG);
-    const { clock } = cluster.world;
+    const client = await cluster.startClient(CONFIG);
+    const { clock } = cluster;
     await clock.run(5000);
     const register = (Name: string, Check: object) =>
       send(client, "PUT /v1/agent/service/register", { Name, Check });
@@ -56,10 +54,10 @@ test(
 );
 
 test("a client agent leaves without a delay, and stops", async () => {
-  await using cluster = await startAgentCluster(1, CONFIG);
+  await using cluster = await startWorld("s1", { hcl: CONFIG });
   const server = await cluster.leader();
-  const client = await cluster.addClient(CONFIG);
-  const { clock } = cluster.world;
+  const client = await cluster.startClient(CONFIG);
+  const { clock } = cluster;
   await clock.run(5000);
   using _hang = client.platform.disk.hang();
   const left = client.agent.leave();
@@ -74,13 +72,14 @@ test("a client agent leaves without a delay, and stops", async () => {
 });
 
 test("a server stops, and keeps its directory reserved until Raft has closed its files", async () => {
-  await using cluster = await startAgentCluster(1, CONFIG);
+  // The end of a process would release the directory too.
+  await using cluster = await startWorld("s1", { hcl: CONFIG, isBare: true });
   const server = await cluster.leader();
   const { clock, disk } = server.platform;
   const lock = () => disk.lock("/data");
   {
     using _hang = disk.hang();
-    void server.send({ method: "PUT", path: "/v1/kv/a" }, server.host).catch(() => {});
+    void server.send({ method: "PUT", path: "/v1/kv/a" }).catch(() => {});
     await clock.run(1000);
     await clock.until(Promise.resolve(server[Symbol.asyncDispose]()), 5 * DISK_DEADLINE_MS);
     await expect(lock()).rejects.toThrow("is in use");

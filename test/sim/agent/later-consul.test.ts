@@ -4,7 +4,8 @@ import { buffer, text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { any, codecOf } from "../../../src/encoding/msgpack/index.ts";
 import { readArchive, writeArchive } from "../../../src/server/snapshot/index.ts";
-import { startAgentCluster, startTestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { startWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 const { encode } = codecOf(any);
 const state = Buffer.concat([
@@ -24,8 +25,8 @@ test.each([
   ["", "Unrecognized msg type 50", 404],
   ["skip_record_types = [50]", "200 OK", 200],
 ])("with %j, a snapshot with the type 50 gets %j", async (hcl, ofRestore, ofKey) => {
-  await using cluster = await startAgentCluster(1, hcl);
-  const { clock, network } = cluster.world;
+  await using cluster = await startWorld("s1", { hcl });
+  const { clock, network } = cluster;
   const server = await cluster.leader();
   const { signal } = new AbortController();
   const stream = await clock.until(network.connect({ host: server.host, port: 8500 }, { signal }));
@@ -35,7 +36,7 @@ test.each([
   // The server stores the snapshot as it came.
   await cluster.restart(server);
   const restarted = await cluster.leader();
-  const { status } = await clock.until(restarted.send({ path: "/v1/kv/a" }, server.host));
+  const { status } = await restarted.call("GET /v1/kv/a");
   expect(status).toBe(ofKey);
 });
 
@@ -54,8 +55,7 @@ test("accepts disabled feature gates, and lists none for a token with operator:r
   await using agent = await startTestAgent(`
     feature_gates { bootstrap { consul-ai = false } }
     acl { enabled = true default_policy = "deny" tokens { initial_management = "root" } }`);
-  const list = (token: string) =>
-    agent.platform.clock.until(agent.send({ path: `/v1/operator/features?token=${token}` }));
+  const list = (token: string) => agent.call(`GET /v1/operator/features?token=${token}`);
   expect((await list("")).status).toBe(403);
   const { status, body } = await list("root");
   expect([status, JSON.parse(body)]).toEqual([200, []]);

@@ -5,19 +5,17 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { headerOf } from "../../../src/http/testkit.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const LOW = "22222222-2222-4333-8444-555555555555";
 const NOTHING = "33333333-2222-4333-8444-555555555555";
 
-let agent: TestAgent;
+let agent: SimAgent;
 
-async function send(method: string, path: string, token: string, body?: object) {
-  const text = body === undefined ? {} : { body: JSON.stringify(body) };
-  const request = { method, path, headers: { "X-Consul-Token": token }, ...text };
-  return agent.platform.clock.until(agent.send(request));
-}
+const send = (method: string, path: string, token: string, body?: object) =>
+  agent.call(`${method} ${path}`, body, token);
 
 beforeAll(async () => {
   const tokens = `tokens { master = "${ROOT}" agent = "${ROOT}" default = "${ROOT}" }`;

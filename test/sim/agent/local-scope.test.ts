@@ -8,9 +8,10 @@ import { parseQuery } from "../../../src/http/query-string.ts";
 import { refuseOtherScopes } from "../../../src/http/request-scope.ts";
 import type { HttpRequest } from "../../../src/http/request.ts";
 import { ROUTES } from "../../../src/http/routes/routes.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
-let agent: TestAgent;
+let agent: SimAgent;
 beforeAll(async () => {
   agent = await startTestAgent(
     'acl { enabled = true tokens { master = "root" default = "root" } }',

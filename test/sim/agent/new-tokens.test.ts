@@ -4,13 +4,8 @@
  * @module-tag ci
  */
 import { expect, test, vi } from "vitest";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
-import {
-  startAgentCluster,
-  startTestAgent,
-  type ClusterAgent,
-} from "../../../src/agent/testkit.ts";
 import { RpcPool } from "../../../src/rpc/index.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const CHOSEN = "22222222-2222-4222-8222-222222222222";
@@ -18,12 +13,9 @@ const acl = (more = ""): string => `acl { enabled = true, default_policy = "deny
 const PRIMARY = acl(`tokens { initial_management = "${ROOT}" }`);
 const WEB = { ServiceIdentities: [{ ServiceName: "web" }] };
 
-function connect(agent: Pick<ClusterAgent, "send" | "host" | "platform">) {
-  const send = (method: string, path: string, token: string, body?: object) => {
-    const headers = { "X-Consul-Token": token };
-    const request = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
-    return agent.platform.clock.until(agent.send(request, agent.host));
-  };
+function connect(agent: SimAgent) {
+  const send = (method: string, path: string, token: string, body?: object) =>
+    agent.call(`${method} ${path}`, body, token);
   return {
     send,
     put: async (path: string, body: object) =>
@@ -36,11 +28,11 @@ function connect(agent: Pick<ClusterAgent, "send" | "host" | "platform">) {
 }
 
 async function startServers() {
-  const cluster = await startAgentCluster(3, PRIMARY);
+  const cluster = await startWorld("s1 s2 s3", { hcl: PRIMARY });
   const first = await cluster.leader();
-  const { clock, network } = cluster.world;
+  const { clock, network } = cluster;
   await clock.run(5000);
-  const other = cluster.agents.find((agent) => agent !== first) ?? first;
+  const other = cluster.servers.find((agent) => agent !== first) ?? first;
   return {
     cluster,
     leader: connect(first),
@@ -92,36 +84,24 @@ test("a follower applies the changes of policies, roles and tokens that it has f
 
 test("a client agent accepts a token that was unknown before its creation", async () => {
   await using servers = await startServers();
-  const client = connect(await servers.cluster.addClient(acl()));
+  const client = connect(await servers.cluster.startClient(acl()));
   expect(await client.register(CHOSEN)).toBe(403);
   await servers.leader.put("token", { ...WEB, SecretID: CHOSEN });
   expect(await client.register(CHOSEN)).toBe(200);
 });
 
 test("a secondary datacenter accepts a new global token, and refuses a deleted one without the primary", async () => {
-  await using cluster = await startAgentCluster(1, PRIMARY);
-  const first = await cluster.leader();
-  const { world } = cluster;
-  const start = async (host: string, hcl: string, ...flags: readonly string[]) => {
-    const own = simPlatform({ seed: host, hostname: `n${host.at(-1)}`, beside: world });
-    const agent = await startTestAgent(`datacenter = "dc2", primary_datacenter = "dc1"\n${hcl}`, {
-      platform: { ...own, network: world.network.at(host) },
-      argv: ["-data-dir=/data", `-bind=${host}`, `-client=${host}`, ...flags],
+  await using world = await startWorld("s1", { hcl: PRIMARY });
+  const first = await world.leader();
+  const start = async (name: "s2" | "c2", hcl: string) => {
+    const [agent] = await world.start(name, {
+      dc: "dc2",
+      hcl: `primary_datacenter = "dc1" ${hcl}`,
     });
-    return {
-      ...connect({ ...agent, host }),
-      [Symbol.asyncDispose]: () => world.clock.until(Promise.resolve(agent[Symbol.asyncDispose]())),
-    };
+    return connect(agent);
   };
   const replicating = acl(`enable_token_replication = true, tokens { replication = "${ROOT}" }`);
-  await using server = await start(
-    "10.0.2.1",
-    replicating,
-    "-server",
-    "-bootstrap",
-    `-retry-join-wan=${first.host}`,
-  );
-  await using client = await start("10.0.2.2", acl(), "-retry-join=10.0.2.1");
+  const [server, client] = [await start("s2", replicating), await start("c2", acl())];
   await world.clock.run(40_000);
   const primary = connect(first);
   for (const [i, agent] of [server, client, server, client].entries()) {
@@ -137,7 +117,7 @@ test("a secondary datacenter accepts a new global token, and refuses a deleted o
   expect(await client.register(SecretID)).toBe(200);
   await primary.send("DELETE", `/v1/acl/token/${AccessorID}`, ROOT);
   await world.clock.run(2000);
-  world.network.links.partition([first.host], ["10.0.2.1"]);
+  world.network.links.partition([first.host], [world.agent("s2").host]);
   await world.clock.run(30_000);
   expect([await server.register(SecretID), await client.register(SecretID)]).toEqual([403, 403]);
 });
@@ -151,10 +131,10 @@ test("a client agent confirms a token with one call, until its policy changes", 
   });
   const role = await leader.put("role", { Name: "r", Policies: [{ ID: policy.ID }] });
   const { SecretID } = await leader.put("token", { Roles: [{ ID: role.ID }] });
-  const client = connect(await cluster.addClient(acl()));
+  const client = connect(await cluster.startClient(acl()));
   using call = vi.spyOn(RpcPool.prototype, "call");
   const readAfterTtl = async () => {
-    await cluster.world.clock.run(30_000);
+    await cluster.clock.run(30_000);
     call.mockClear();
     const { status } = await client.send("GET", "/v1/agent/self", SecretID);
     const calls = call.mock.calls.filter(([, , args]) => JSON.stringify(args).includes(SecretID));

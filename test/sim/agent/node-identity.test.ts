@@ -6,7 +6,12 @@
  */
 import { expect, test } from "vitest";
 import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
-import { readText, startTestAgent, writeFile, type TestAgent } from "../../../src/agent/testkit.ts";
+import { readText, startTestAgent, writeFile } from "../../../src/agent/testkit.ts";
+import {
+  simWorld,
+  type SimWorld,
+  type SimAgent,
+} from "../../../src/agent/simulation/world.testkit.ts";
 
 const SERVER = "10.0.0.1";
 const QUICK = `gossip_lan { probe_interval = "100ms", probe_timeout = "50ms", suspicion_mult = 2 }
@@ -17,28 +22,15 @@ const WEB = 'service { name = "web" }';
  * Starts a server, and returns functions to start clients with a service and to read the catalog.
  */
 async function datacenter(acl: string = "", aclOf: (name: string) => string = () => "") {
-  const world = simPlatform({ seed: "identity", hostname: "s" });
-  const server = await startTestAgent(`${QUICK}\n${acl}`, {
-    platform: world,
-    argv: ["-dev", "-node=s", `-bind=${SERVER}`, `-client=${SERVER}`],
-  });
-  const client = (disk: SimPlatform, name: string, host: string): Promise<TestAgent> =>
-    startTestAgent(`${QUICK}\n${WEB}\n${aclOf(name)}`, {
-      platform: { ...disk, network: world.network.at(host) },
-      argv: [
-        "-data-dir=/data",
-        `-node=${name}`,
-        `-bind=${host}`,
-        `-client=${host}`,
-        `-retry-join=${SERVER}`,
-      ],
-    });
+  const world = simWorld("identity", { hcl: QUICK, isServer: false });
+  const server = await world.startAlone("s", { hcl: acl, flags: ["-dev"], host: SERVER });
+  const client = (platform: SimPlatform, name: string, host: string): Promise<SimAgent> =>
+    world.startAlone(name, { hcl: `${WEB}\n${aclOf(name)}`, platform, host, peers: [SERVER] });
   /**
    * Returns `node address` of each node except the server, then of each instance of the service.
    */
   const catalog = async (): Promise<readonly string[]> => {
-    const get = async (path: string) =>
-      JSON.parse((await server.send({ path }, SERVER)).body) as { Node: string; Address: string }[];
+    const get = (path: string) => server.json<{ Node: string; Address: string }[]>(`GET ${path}`);
     const nodes = await get("/v1/catalog/nodes");
     const instances = await get("/v1/catalog/service/web");
     const listed = [...nodes, ...instances].filter(({ Node }) => Node !== "s");
@@ -46,8 +38,7 @@ async function datacenter(acl: string = "", aclOf: (name: string) => string = ()
   };
   return { world, server, client, catalog, run: (ms: number) => world.clock.run(ms) };
 }
-const machine = (world: SimPlatform, seed: string): SimPlatform =>
-  simPlatform({ seed, hostname: "m", beside: world });
+const machine = (world: SimWorld, seed: string) => world.machine("10.0.0.2", "m", seed);
 
 test.each([
   // The name is free 30 s after the old address was marked as dead.
@@ -91,9 +82,7 @@ test("a client gets another name, with a token that may write only the node with
       ["/v1/acl/policy", { Name: name, Rules }],
       ["/v1/acl/token", { SecretID, Policies: [{ Name: name }] }],
     ] as const) {
-      const request = { method: "PUT", path, body: JSON.stringify(body) };
-      const { status } = await world.clock.until(server.send(request, SERVER));
-      expect(status).toBe(200);
+      await server.json(`PUT ${path}`, body);
     }
   }
   const disk = machine(world, "first");
@@ -137,28 +126,21 @@ test("rejects a client with a copied disk, and accepts it after the logged fix",
 });
 
 test("a client whose only server is replaced at another address finds it by name", async () => {
-  const world = simPlatform({ seed: "moved", hostname: "s" });
-  const dev = (platform: SimPlatform, host: string): Promise<TestAgent> =>
-    startTestAgent(QUICK, { platform, argv: ["-dev", `-bind=${host}`, `-client=${host}`] });
+  await using world = simWorld("moved", { hcl: QUICK });
+  const dev = (name: string, host: string) => world.startAlone(name, { host, flags: ["-dev"] });
   world.network.addName("servers.example", SERVER);
-  const first = await dev(world, SERVER);
-  const client = await startTestAgent(`${QUICK}\n${WEB}`, {
-    platform: { ...machine(world, "c"), network: world.network.at("10.0.0.2") },
-    argv: [
-      "-data-dir=/data",
-      "-node=c",
-      "-bind=10.0.0.2",
-      "-client=10.0.0.2",
-      "-retry-join=servers.example",
-    ],
+  const first = await dev("s", SERVER);
+  const client = await world.startAlone("c", {
+    hcl: WEB,
+    host: "10.0.0.2",
+    peers: ["servers.example"],
   });
   await world.clock.run(60_000);
   const joins = (): number => client.lines.filter((line) => line.includes("Joining")).length;
   expect(joins()).toBe(1);
   await first[Symbol.asyncDispose]();
   const moved = "10.0.0.9";
-  const other = machine(world, "other");
-  const second = await dev({ ...other, network: world.network.at(moved) }, moved);
+  const second = await dev("m", moved);
   world.network.addName("servers.example", moved);
   await world.clock.run(60_000);
   const { body } = await second.send({ path: "/v1/catalog/service/web" }, moved);
@@ -166,7 +148,6 @@ test("a client whose only server is replaced at another address finds it by name
   const joinsOnceFound = joins();
   await world.clock.run(60_000);
   expect(joins()).toBe(joinsOnceFound);
-  for (const agent of [client, second]) await agent[Symbol.asyncDispose]();
 });
 
 test("a client receives the events that were fired while it was disconnected", async () => {

@@ -6,12 +6,12 @@
 import { describe, expect, test } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";
 import { headerOf } from "../../../src/http/testkit.ts";
+import { readText } from "../../../src/agent/testkit.ts";
 import {
-  readText,
-  startAgentCluster,
-  type AgentCluster,
-  type ClusterAgent,
-} from "../../../src/agent/testkit.ts";
+  startWorld,
+  type SimWorld,
+  type SimAgent,
+} from "../../../src/agent/simulation/world.testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/agent/calls/cache-file.ts";
 
@@ -20,14 +20,14 @@ const TOKEN = "22222222-2222-4222-8222-222222222222";
 const acl = (more: string): string => `connect { enabled = true }
   acl { enabled = true, default_policy = "deny", ${more} }`;
 
-function connect({ world }: AgentCluster, agent: ClusterAgent, token: string) {
+function connect(world: SimWorld, agent: SimAgent, token: string) {
   const send = (method: string, path: string, body?: object, control = "") => {
     const headers = {
       "X-Consul-Token": token,
       ...(control !== "" && { "Cache-Control": control }),
     };
     const request = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
-    return world.clock.until(agent.send(request, agent.host));
+    return world.clock.until(agent.send(request));
   };
   return {
     send,
@@ -47,9 +47,9 @@ function connect({ world }: AgentCluster, agent: ClusterAgent, token: string) {
  * act as `db`.
  */
 async function startDatacenter(hcl: string, downPolicy = "extend-cache") {
-  const cluster = await startAgentCluster(1, acl(`tokens { initial_management = "${ROOT}" }`));
+  const cluster = await startWorld("s1", { hcl: acl(`tokens { initial_management = "${ROOT}" }`) });
   const server = await cluster.leader();
-  const { clock, network } = cluster.world;
+  const { clock, network } = cluster;
   await clock.run(1000);
   const root = connect(cluster, server, ROOT);
   const Rules = `node_prefix "" { policy = "read" } query_prefix "" { policy = "read" }
@@ -63,7 +63,7 @@ async function startDatacenter(hcl: string, downPolicy = "extend-cache") {
   const intention = { SourceName: "web", DestinationName: "db", Action: "allow" };
   await root.send("POST", "/v1/connect/intentions", intention);
   const tokens = `down_policy = "${downPolicy}", tokens { dns = "${TOKEN}" }`;
-  const client = await cluster.addClient(`${acl(tokens)}\n${hcl}`);
+  const client = await cluster.startClient(`${acl(tokens)}\n${hcl}`);
   await clock.run(3000);
   return {
     ...connect(cluster, client, TOKEN),
@@ -74,8 +74,8 @@ async function startDatacenter(hcl: string, downPolicy = "extend-cache") {
     client,
     /** Returns the connections to the new agent. */
     restartClient: async (token = TOKEN) =>
-      connect(cluster, await cluster.restart(cluster.clients[0] as ClusterAgent), token),
-    stopServer: () => clock.until(Promise.resolve(server[Symbol.asyncDispose]())),
+      connect(cluster, await cluster.restart(cluster.agent("c1")), token),
+    stopServer: () => clock.until(server.stop()),
     cut: () => network.links.partition([client.host], [server.host]),
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
@@ -318,12 +318,14 @@ describe("DNS without a cached result", () => {
   });
 
   test("waits for an election, because a server responds", async () => {
-    await using cluster = await startAgentCluster(3, "performance { raft_multiplier = 3 }");
+    await using cluster = await startWorld("s1 s2 s3", {
+      hcl: "performance { raft_multiplier = 3 }",
+    });
     const leader = await cluster.leader();
-    const client = await cluster.addClient("dns_config { allow_stale = false }");
-    const { clock } = cluster.world;
+    const client = await cluster.startClient("dns_config { allow_stale = false }");
+    const { clock } = cluster;
     await clock.run(5000);
-    await clock.until(Promise.resolve(leader[Symbol.asyncDispose]()));
+    await clock.until(leader.stop());
     const since = clock.now();
     expect(await connect(cluster, client, "").dig("c1.node.consul")).toBe(client.host);
     expect(clock.now() - since).toBeGreaterThan(2000);
@@ -332,12 +334,12 @@ describe("DNS without a cached result", () => {
 
 test("a follower without a leader returns no result that is older than a limit of staleness", async () => {
   const hcl = 'discovery_max_stale = "30s", dns_config { max_stale = "30s" }';
-  await using cluster = await startAgentCluster(3, hcl);
+  await using cluster = await startWorld("s1 s2 s3", { hcl });
   const leader = await cluster.leader();
-  const { clock, network } = cluster.world;
+  const { clock, network } = cluster;
   await clock.run(5000);
-  const follower = cluster.agents.find((agent) => agent !== leader) ?? leader;
-  const others = cluster.agents.filter((agent) => agent !== follower).map(({ host }) => host);
+  const follower = cluster.servers.find((agent) => agent !== leader) ?? leader;
+  const others = cluster.servers.filter((agent) => agent !== follower).map(({ host }) => host);
   const { get, dig } = connect(cluster, follower, "");
   const ask = async () => [
     (await get("/v1/catalog/nodes")).status,

@@ -1,16 +1,17 @@
 import { expect, test, vi } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { startAgentCluster, startTestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { startWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 test.each(["server", "client"])(
   "a server with a full heap accepts only what frees memory or keeps sessions alive, through a %s",
   async (kind) => {
-    await using cluster = await startAgentCluster(1, "telemetry { disable_hostname = true }");
-    const { clock } = cluster.world;
+    await using cluster = await startWorld("s1", { hcl: "telemetry { disable_hostname = true }" });
+    const { clock } = cluster;
     const server = await cluster.leader();
-    const agent = kind === "server" ? server : await cluster.addClient("");
+    const agent = kind === "server" ? server : await cluster.startClient();
     const send = (method: string, path: string, body = "") =>
-      clock.until(agent.send({ method, path: `/v1/${path}`, body }, agent.host));
+      agent.call(`${method} /v1/${path}`, body);
     await clock.run(5000);
     const { ID } = JSON.parse((await send("PUT", "session/create", '{"TTL":"1h"}')).body) as {
       ID: string;
@@ -34,7 +35,7 @@ test.each(["server", "client"])(
       expect((await send(method, path)).status, path).toBe(200);
     }
     await clock.run(10_000);
-    const metrics = await clock.until(server.send({ path: "/v1/agent/metrics" }, server.host));
+    const metrics = await server.call("GET /v1/agent/metrics");
     expect((JSON.parse(metrics.body) as { Counters: unknown }).Counters).toContainEqual(
       expect.objectContaining({ Name: "consul.limits.exceeded", Labels: { limit: "heap" } }),
     );

@@ -1,8 +1,8 @@
 // Blocking queries on their whole path, while the server or the client agent has a long queue of
 // other requests.
 import { expect, test } from "vitest";
-import { SimScheduler, simPlatform } from "../../../src/platform/sim/index.ts";
-import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { SimScheduler } from "../../../src/platform/sim/index.ts";
+import { simWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 const HOSTS = { server: "10.0.0.1", client: "10.0.1.1" };
 type Name = keyof typeof HOSTS;
@@ -10,22 +10,18 @@ const CROWD = 300;
 
 /** Each job of the slow agent takes 10 ms on average. */
 async function startAgents(slow: Name) {
-  const world = simPlatform({ seed: 1 });
+  const world = simWorld(1, { hcl: "limits { http_max_conns_per_client = 1000 }", isBare: true });
   const { clock } = world;
   const start = (name: Name, ...role: string[]) => {
-    const own = simPlatform({ seed: name, hostname: name, beside: world });
+    const own = world.machine(HOSTS[name], name, name);
     const scheduler = new SimScheduler(clock, own.random, name === slow ? 1 : 0);
-    const platform = { ...own, scheduler, network: world.network.at(HOSTS[name]) };
-    const argv = [...role, "-data-dir=/data", `-bind=${HOSTS[name]}`, `-client=${HOSTS[name]}`];
-    const hcl = "limits { http_max_conns_per_client = 1000 }";
-    return clock.until(startTestAgent(hcl, { platform, argv }));
+    return world.startAlone(name, { platform: { ...own, scheduler }, flags: role });
   };
-  const server = await start("server", "-server", "-bootstrap");
+  const server = await start("server", "-bootstrap");
   const client = await start("client", `-retry-join=${HOSTS.server}`);
-  await clock.until(client.agent.joinConfigured("lan"));
   const agents = { server, client };
   const send = (name: Name, path: string, body?: string) =>
-    agents[name].send(body === undefined ? { path } : { method: "PUT", path, body }, HOSTS[name]);
+    agents[name].request(`${body === undefined ? "GET" : "PUT"} ${path}`, body);
   const register = (Port: number) => {
     const body = { Node: "n", Address: "10.0.2.1", Service: { Service: "web", Port } };
     return send("server", "/v1/catalog/register", JSON.stringify(body));
@@ -48,11 +44,7 @@ async function startAgents(slow: Name) {
       await clock.run(200);
       return crowd;
     },
-    async [Symbol.asyncDispose]() {
-      for (const agent of [client, server]) {
-        await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
-      }
-    },
+    [Symbol.asyncDispose]: world[Symbol.asyncDispose],
   };
 }
 

@@ -1,9 +1,7 @@
 /** Failover of prepared queries between datacenters, by their round-trip times. */
 import * as dnsPacket from "dns-packet";
 import { expect, test } from "vitest";
-import { DisposableScope } from "../../../src/platform/index.ts";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { simWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 /**
  * Datacenters by distance, which is not their alphabetical order. `ms` is the one-way latency from
@@ -20,7 +18,7 @@ test(
   "a prepared query fails over to the nearest datacenter with an instance, over HTTP and DNS",
   { tags: "ci" },
   async () => {
-    const world = simPlatform({ seed: "nearest" });
+    await using world = simWorld("nearest", { hcl: 'retry_interval_wan = "1s"' });
     const { clock, network } = world;
     for (const one of LOCATIONS) {
       for (const other of LOCATIONS) {
@@ -28,23 +26,9 @@ test(
         network.links.between(one.host, other.host, { latency });
       }
     }
-    await using scope = new DisposableScope();
-    const agents: TestAgent[] = [];
-    for (const { name, host } of LOCATIONS) {
-      const own = simPlatform({ seed: name, hostname: `s-${name}`, beside: world });
-      const argv = ["-server", "-bootstrap-expect=1", "-data-dir=/data", `-datacenter=${name}`];
-      const hcl = `retry_join_wan = ["${LOCATIONS[0].host}"] retry_interval_wan = "1s"`;
-      const platform = { ...own, network: network.at(host) };
-      const options = { platform, argv: [...argv, `-bind=${host}`, `-client=${host}`] };
-      const agent = await startTestAgent(hcl, options);
-      scope.defer(() => clock.until(Promise.resolve(agent[Symbol.asyncDispose]())));
-      agents.push(agent);
-    }
-    const send = async (at: number, method: string, path: string, body = ""): Promise<string> => {
-      const [agent, location] = [agents[at], LOCATIONS[at]];
-      if (agent === undefined || location === undefined) throw new Error("no such agent");
-      return (await clock.until(agent.send({ method, path, body }, location.host))).body;
-    };
+    for (const { name, host } of LOCATIONS) await world.start(`s-${name}`, { dc: name, host });
+    const send = async (at: number, method: string, path: string, body: unknown = "") =>
+      (await world.agents[at]!.call(`${method} ${path}`, body)).body;
     await clock.run(600_000);
     expect(JSON.parse(await send(0, "GET", "/v1/catalog/datacenters"))).toEqual([
       "m",
@@ -53,12 +37,7 @@ test(
       "k",
     ]);
     for (const at of LOCATIONS.keys()) {
-      await send(
-        at,
-        "PUT",
-        "/v1/agent/service/register",
-        JSON.stringify({ Name: "web", Port: 80 }),
-      );
+      await send(at, "PUT", "/v1/agent/service/register", { Name: "web", Port: 80 });
     }
     const Service = { Service: "web", Failover: { NearestN: 2, Datacenters: ["k", "z"] } };
     await send(0, "POST", "/v1/query", JSON.stringify({ Name: "web", Service }));

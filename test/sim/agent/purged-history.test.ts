@@ -3,10 +3,10 @@
  */
 import { expect, test } from "vitest";
 import {
-  startAgentCluster,
-  type AgentCluster,
-  type ClusterAgent,
-} from "../../../src/agent/testkit.ts";
+  startWorld,
+  type SimWorld,
+  type SimAgent,
+} from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-4111-8111-111111111111";
 const HCL = `performance { raft_multiplier = 1 } disable_coordinates = true
@@ -16,25 +16,14 @@ const HCL = `performance { raft_multiplier = 1 } disable_coordinates = true
  */
 const PLACES = ["key", "entry", "intention", "output", "author"];
 
-async function send(
-  at: ClusterAgent,
-  request: string,
-  body?: unknown,
-  token = ROOT,
-): Promise<string> {
-  const [method = "", path = ""] = request.split(" ");
-  const headers = { "X-Consul-Token": token };
-  const sent = at.send(
-    { method, path: `/v1/${path}`, headers, body: JSON.stringify(body) ?? "" },
-    at.host,
-  );
-  const response = await at.platform.clock.until(sent);
+async function send(at: SimAgent, request: string, body?: unknown, token = ROOT): Promise<string> {
+  const response = await at.call(request.replace(" ", " /v1/"), JSON.stringify(body), token);
   expect(response.status, `${request}: ${response.body}`).toBe(200);
   return response.body;
 }
 
 /** Writes a secret to each place, and replaces it. */
-async function leak(at: ClusterAgent, secret: string): Promise<void> {
+async function leak(at: SimAgent, secret: string): Promise<void> {
   const token = { Description: `${secret}-author`, Policies: [{ Name: "global-management" }] };
   const { SecretID } = JSON.parse(await send(at, "PUT acl/token", token)) as { SecretID: string };
   for (const [text, Status] of [
@@ -61,7 +50,7 @@ async function leak(at: ClusterAgent, secret: string): Promise<void> {
  * Returns the places of a secret that the files of a server have, and those that its responses
  * have.
  */
-async function find(at: ClusterAgent, secret: string) {
+async function find(at: SimAgent, secret: string) {
   const { disk } = at.platform;
   let [files, responses] = ["", ""];
   for (const { name } of (await disk.list("/data/history")) ?? []) {
@@ -78,7 +67,7 @@ async function find(at: ClusterAgent, secret: string) {
   );
 }
 
-async function expectPurged({ agents }: AgentCluster, when: string): Promise<void> {
+async function expectPurged({ agents }: SimWorld, when: string): Promise<void> {
   for (const agent of agents) {
     for (const secret of ["written", "queued"]) {
       expect(await find(agent, secret), `${secret} at ${agent.name} ${when}`).toEqual([[], []]);
@@ -90,14 +79,14 @@ test(
   "no server has a value after a purge, a replay of its log, or a restart",
   { tags: "ci" },
   async () => {
-    await using cluster = await startAgentCluster(3, HCL);
-    const { clock, network } = cluster.world;
+    await using cluster = await startWorld("s1 s2 s3", { hcl: HCL });
+    const { clock, network } = cluster;
     const leader = await cluster.leader();
-    const [follower = leader, cut = leader] = cluster.agents.filter((one) => one !== leader);
+    const [follower = leader, cut = leader] = cluster.servers.filter((one) => one !== leader);
     await clock.run(5000);
     await leak(follower, "written");
     await clock.run(2000);
-    for (const agent of cluster.agents) {
+    for (const agent of cluster.servers) {
       expect(await find(agent, "written")).toEqual([PLACES, PLACES]);
     }
 
@@ -121,7 +110,7 @@ test(
     await expectPurged(cluster, "after a restart");
     await leak(await cluster.leader(), "later");
     await clock.run(2000);
-    for (const agent of cluster.agents) {
+    for (const agent of cluster.servers) {
       expect(await find(agent, "later")).toEqual([PLACES, PLACES]);
     }
     await expectPurged(cluster, "after further writes");

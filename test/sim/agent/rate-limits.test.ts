@@ -4,12 +4,8 @@
  */
 import { expect, test } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import {
-  startAgentCluster,
-  startTestAgent,
-  writeFile,
-  type TestAgent,
-} from "../../../src/agent/testkit.ts";
+import { startTestAgent, writeFile } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const OF_AGENT = "429 RPC rate limit exceeded";
 const ELSEWHERE = "429 rate limit exceeded, try again later or against a different server";
@@ -17,9 +13,8 @@ const LATER =
   "503 rate limit exceeded for operation that can only be performed by the leader, try again later";
 
 /** Sends requests at once, and counts their outcomes. */
-async function burst(agent: TestAgent & { host?: string }, request: string, count: number) {
-  const [method = "", path = ""] = request.split(" ");
-  const sent = Array.from({ length: count }, () => agent.send({ method, path }, agent.host));
+async function burst(agent: SimAgent, request: string, count: number) {
+  const sent = Array.from({ length: count }, () => agent.request(request));
   const counts: Record<string, number> = {};
   for (const { status, body } of await agent.platform.clock.until(Promise.all(sent))) {
     const outcome = status === 200 ? "ok" : `${status} ${body}`;
@@ -43,7 +38,7 @@ async function serverUnderTest() {
   };
   const metrics = async () =>
     (await running.send({ path: "/v1/agent/metrics?format=prometheus" })).body;
-  return { ...running, reload, metrics };
+  return Object.assign(running, { reload, metrics });
 }
 
 const READ = "GET /v1/catalog/nodes";
@@ -92,15 +87,15 @@ test("limits.request_limits.mode refuses calls above limits.request_limits.read_
 test("a follower limits the writes that it would forward, and logs the address of a client agent", async () => {
   const settings = 'disable_coordinates = true performance { rpc_hold_timeout = "1ms" }';
   const limits = `log_level = "debug" limits { ${requestLimits("enforcing")} }`;
-  await using cluster = await startAgentCluster(2, `${settings} ${limits}`);
+  await using cluster = await startWorld("s1 s2", { hcl: `${settings} ${limits}` });
   const leader = await cluster.leader();
-  const client = await cluster.addClient(settings);
-  await cluster.world.clock.run(20_000);
-  const [follower = leader] = cluster.agents.filter((agent) => agent !== leader);
+  const client = await cluster.startClient(settings);
+  await cluster.clock.run(20_000);
+  const [follower = leader] = cluster.servers.filter((agent) => agent !== leader);
   expect(await burst(follower, WRITE, 15)).toMatchObject({ [ELSEWHERE]: 5 });
   // Its first writes succeed, because it is a light caller.
   expect(Object.keys(await burst(client, WRITE, 5)).join()).toMatch(/^ok,(429|503) .*rate limit/);
-  expect(cluster.agents.flatMap(({ lines }) => lines).join("\n")).toContain(
+  expect(cluster.servers.flatMap(({ lines }) => lines).join("\n")).toContain(
     "server.rpc-rate-limit: RPC exceeded allowed rate limit: rpc=KVS.Apply source_addr=10.0.1.1 limit_type=global/write limit_enforced=true",
   );
 });

@@ -9,24 +9,20 @@ import { noLogger } from "../../../src/platform/index.ts";
 import { yieldToEventLoop } from "../../../src/platform/node/event-loop.ts";
 import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
 import { openWal } from "../../../src/raft/wal/index.ts";
-import {
-  startAgentCluster,
-  startTestAgent,
-  type ClusterAgent,
-  type TestAgent,
-} from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const startSingleServer = async (
   hcl: string,
   platform = simPlatform({ seed: "lone", hostname: "n1" }),
-): Promise<TestAgent> => {
+): Promise<SimAgent> => {
   const argv = ["-server", "-bootstrap-expect=1", "-data-dir=/data", "-bind=127.0.0.1"];
   const running = await startTestAgent(hcl, { platform, argv });
   await platform.clock.run(5000);
   return running;
 };
 
-const write = async (agent: TestAgent, count: number, value: string): Promise<void> => {
+const write = async (agent: SimAgent, count: number, value: string): Promise<void> => {
   for (let i = 0; i < count; i += 1) {
     await agent.platform.clock.until(agent.put(`/v1/kv/key${i % 5}`, value));
   }
@@ -129,20 +125,17 @@ test("limits.rpc_handshake_timeout closes silent connections; limits.rpc_max_con
   expect(connections.map(({ isOpen }) => isOpen)).toEqual([false, false, false]);
 });
 
-const othersThan = (
-  agents: readonly ClusterAgent[],
-  leader: ClusterAgent,
-): readonly ClusterAgent[] => agents.filter((agent) => agent !== leader);
+const othersThan = (agents: readonly SimAgent[], leader: SimAgent): readonly SimAgent[] =>
+  agents.filter((agent) => agent !== leader);
 
 test("performance.raft_multiplier scales the time until servers elect a new leader", async () => {
   const tookMs: number[] = [];
   for (const multiplier of [1, 5]) {
-    await using cluster = await startAgentCluster(
-      3,
-      `performance { raft_multiplier = ${multiplier} }`,
-    );
-    const { world, agents } = cluster;
-    const old = await cluster.leader();
+    await using world = await startWorld("s1 s2 s3", {
+      hcl: `performance { raft_multiplier = ${multiplier} }`,
+    });
+    const agents = world.servers;
+    const old = await world.leader();
     const others = othersThan(agents, old);
     const since = world.clock.now();
     world.network.links.partition(
@@ -152,7 +145,7 @@ test("performance.raft_multiplier scales the time until servers elect a new lead
     let leader = old;
     while (leader === old) {
       await world.clock.run(100);
-      leader = await cluster.leader(others);
+      leader = await world.leader(others);
     }
     tookMs.push(world.clock.now() - since);
   }
@@ -163,21 +156,18 @@ test("performance.raft_multiplier scales the time until servers elect a new lead
 
 test("performance.rpc_hold_timeout is the time that a request waits for a leader", async () => {
   for (const holdMs of [1500, 9000]) {
-    await using cluster = await startAgentCluster(
-      3,
-      `performance { raft_multiplier = 1, rpc_hold_timeout = "${holdMs}ms" }`,
-    );
-    const { world, agents } = cluster;
-    const leader = await cluster.leader();
+    await using world = await startWorld("s1 s2 s3", {
+      hcl: `performance { raft_multiplier = 1, rpc_hold_timeout = "${holdMs}ms" }`,
+    });
+    const agents = world.servers;
+    const leader = await world.leader();
     const [alone] = othersThan(agents, leader);
     if (alone === undefined) return expect.fail("no follower");
     const rest = othersThan(agents, alone).map(({ host }) => host);
     world.network.links.partition([alone.host], rest);
     await world.clock.run(10_000);
     const since = world.clock.now();
-    const { status, body } = await world.clock.until(
-      alone.send({ method: "PUT", path: "/v1/kv/a", body: "x" }, alone.host),
-    );
+    const { status, body } = await alone.call("PUT /v1/kv/a", "x");
     expect(`${status} ${body}`).toMatch(/^500 No cluster leader/);
     expect(world.clock.now() - since).toBeGreaterThanOrEqual(holdMs);
     expect(world.clock.now() - since).toBeLessThan(holdMs + 1000);
@@ -187,12 +177,11 @@ test("performance.rpc_hold_timeout is the time that a request waits for a leader
 test("performance.leave_drain_time is the time that a leaving server still answers requests", async () => {
   const tookMs: number[] = [];
   for (const drainMs of [1000, 7000]) {
-    await using cluster = await startAgentCluster(
-      3,
-      `performance { raft_multiplier = 1, leave_drain_time = "${drainMs}ms" }`,
-    );
-    const { world, agents } = cluster;
-    const leader = await cluster.leader();
+    await using world = await startWorld("s1 s2 s3", {
+      hcl: `performance { raft_multiplier = 1, leave_drain_time = "${drainMs}ms" }`,
+    });
+    const agents = world.servers;
+    const leader = await world.leader();
     const [leaving] = othersThan(agents, leader);
     if (leaving === undefined) return expect.fail("no follower");
     const since = world.clock.now();
@@ -311,7 +300,7 @@ test("history.retention and history.exclude_prefixes also apply to what was reco
   const { clock, disk } = platform;
   const run = async (
     hcl: string,
-    act?: (running: TestAgent) => Promise<void>,
+    act?: (running: SimAgent) => Promise<void>,
   ): Promise<readonly string[]> => {
     await using running = await startSingleServer(hcl, platform);
     await act?.(running);
@@ -323,7 +312,7 @@ test("history.retention and history.exclude_prefixes also apply to what was reco
       ({ Name, Withheld = "", Previous }) => `${Name} ${Withheld}${atob(Previous?.Value ?? "")}`,
     );
   };
-  const writeTwice = async (running: TestAgent): Promise<void> => {
+  const writeTwice = async (running: SimAgent): Promise<void> => {
     for (const value of ["old", "new"]) {
       for (const key of ["a", "vault/a"]) await clock.until(running.put(`/v1/kv/${key}`, value));
     }
@@ -339,11 +328,11 @@ test("history.retention and history.exclude_prefixes also apply to what was reco
 
 test("limits.rpc_client_timeout ends a call to a server that does not respond, but no blocking query", async () => {
   const timeouts = 'limits { rpc_client_timeout = "1s" } performance { rpc_hold_timeout = "1ms" }';
-  await using cluster = await startAgentCluster(3, timeouts);
-  const { clock, network } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: timeouts });
+  const { clock, network } = cluster;
   const leader = await cluster.leader();
-  const [follower = leader] = othersThan(cluster.agents, leader);
-  const send = (path: string) => clock.until(follower.send({ path }, follower.host));
+  const [follower = leader] = othersThan(cluster.servers, leader);
+  const send = (path: string) => follower.call(`GET ${path}`);
   // Followers forward the reads of versions.
   expect((await send("/v1/kv/a?versions&index=999&wait=5s")).status).toBe(200);
   using _partition = network.links.partition([follower.host], [leader.host]);

@@ -1,27 +1,23 @@
 /** The metric `health.instances` of complete agents, in virtual time. */
 import { expect, test } from "vitest";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const TELEMETRY = 'telemetry { prometheus_retention_time = "1m" disable_hostname = true }';
 const SETTINGS = TELEMETRY.replace("}", "service_health = true }");
 
-type Agent = TestAgent & { readonly host?: string };
+const put = (agent: SimAgent, path: string, body: object) =>
+  agent.json(`PUT /v1/catalog/${path}`, body);
 
-async function put(agent: Agent, path: string, body: object): Promise<void> {
-  const request = { method: "PUT", path: `/v1/catalog/${path}`, body: JSON.stringify(body) };
-  expect((await agent.platform.clock.until(agent.send(request, agent.host))).status).toBe(200);
-}
-
-const register = (agent: Agent, Node: string, Check?: object) =>
+const register = (agent: SimAgent, Node: string, Check?: object) =>
   put(agent, "register", { Node, Address: "10.0.9.9", Service: { Service: "shop" }, Check });
 const ready = (Status: string) => ({ Name: "ready", ServiceID: "shop", Status });
 
 /** Waits until changes are counted, and returns the series of a service as `status=count`. */
-async function readCounts(agent: Agent, service = "shop"): Promise<string> {
+async function readCounts(agent: SimAgent, service = "shop"): Promise<string> {
   const { clock } = agent.platform;
   await clock.run(2100);
-  const path = "/v1/agent/metrics?format=prometheus";
-  const { body } = await clock.until(agent.send({ path }, agent.host));
+  const { body } = await agent.call("GET /v1/agent/metrics?format=prometheus");
   const series = body.matchAll(
     new RegExp(`^consul_health_instances\\{service="${service}",status="(\\w+)"\\} (\\d+)$`, "gm"),
   );
@@ -68,12 +64,11 @@ test("exports no service names without the setting", async () => {
 });
 
 test("the series move with the leadership", { tags: "ci" }, async () => {
-  await using cluster = await startAgentCluster(3, SETTINGS);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: SETTINGS });
   const first = await cluster.leader();
   await register(first, "a", ready("critical"));
-  const expectOnlyAt = async (leader: Agent): Promise<void> => {
-    for (const agent of cluster.agents) {
+  const expectOnlyAt = async (leader: SimAgent): Promise<void> => {
+    for (const agent of cluster.servers) {
       const expected = agent === leader ? "passing=0 warning=0 critical=1 maintenance=0" : "";
       expect(await readCounts(agent)).toBe(expected);
     }
@@ -81,7 +76,7 @@ test("the series move with the leadership", { tags: "ci" }, async () => {
   await expectOnlyAt(first);
 
   const path = "/v1/operator/raft/transfer-leader";
-  await clock.until(first.send({ method: "POST", path }, first.host));
+  await first.call(`POST ${path}`);
   const second = await cluster.leader();
   expect(second.name).not.toBe(first.name);
   await expectOnlyAt(second);

@@ -7,7 +7,8 @@
 import { expect, test } from "vitest";
 import { headerOf } from "../../../src/http/testkit.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { startTestAgent, writeFile, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent, writeFile } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const NODE_ID = "11111111-2222-4333-8444-555555555555";
 /** The ID that Consul 1.16.4 derives from the machine ID in the test. */
@@ -23,7 +24,7 @@ interface Self {
   };
   readonly Meta: Readonly<Record<string, string>>;
 }
-const getSelf = async ({ get }: TestAgent): Promise<Self> => (await get("/v1/agent/self")) as Self;
+const getSelf = async ({ get }: SimAgent): Promise<Self> => (await get("/v1/agent/self")) as Self;
 
 interface CatalogNode {
   readonly Node: string;
@@ -34,7 +35,7 @@ interface CatalogNode {
   readonly Meta: Readonly<Record<string, string>>;
 }
 /** Returns the agent's node in the catalog, after waiting for its registration. */
-async function waitForNode({ get, platform }: TestAgent): Promise<CatalogNode> {
+async function waitForNode({ get, platform }: SimAgent): Promise<CatalogNode> {
   for (let tries = 0; tries < 20; tries++) {
     const [node] = (await get("/v1/catalog/nodes")) as CatalogNode[];
     if (node !== undefined && "consul-network-segment" in (node.Meta ?? {})) return node;
@@ -184,7 +185,7 @@ test("advertise_addr_ipv4, advertise_addr_ipv6, advertise_addr_wan_ipv4, adverti
 });
 
 test("client_addr, addresses.http, addresses.dns, ports.http and ports.dns are the addresses of the HTTP and DNS servers", async () => {
-  const started = ({ lines }: TestAgent): string[] =>
+  const started = ({ lines }: SimAgent): string[] =>
     lines.flatMap((line) => {
       const [, address, network, protocol = "dns"] =
         /(?:Started DNS|Starting) server: address=(\S+) network=(\w+)(?: protocol=(\w+))?/.exec(
@@ -317,7 +318,7 @@ test("external_check_targets limits the addresses of the checks of external node
 });
 
 test("http_config.use_cache = false ignores ?cached", async () => {
-  const cacheOf = async ({ send }: TestAgent): Promise<string | undefined> =>
+  const cacheOf = async ({ send }: SimAgent): Promise<string | undefined> =>
     headerOf(await send({ path: "/v1/health/service/consul?cached" }), "X-Cache");
   await using usual = await startTestAgent("");
   expect([await cacheOf(usual), await cacheOf(usual)]).toEqual(["MISS", "HIT"]);
@@ -459,7 +460,7 @@ test("service, services, check and checks are registered", async () => {
   ]);
 });
 
-async function outputOf({ get }: TestAgent, where: "agent" | "catalog"): Promise<string> {
+async function outputOf({ get }: SimAgent, where: "agent" | "catalog"): Promise<string> {
   if (where === "agent") {
     const checks = (await get("/v1/agent/checks")) as Record<string, { Output: string }>;
     return checks["a"]?.Output ?? "";
@@ -468,7 +469,7 @@ async function outputOf({ get }: TestAgent, where: "agent" | "catalog"): Promise
   return check?.Output ?? "";
 }
 const TTL_CHECK = 'check { id = "a", name = "a", ttl = "1h", status = "passing" }';
-const updateCheck = (running: TestAgent, Output: string): Promise<void> =>
+const updateCheck = (running: SimAgent, Output: string): Promise<void> =>
   running.put("/v1/agent/check/update/a", { Status: "passing", Output });
 
 test("check_output_max_size limits the output of a check", async () => {

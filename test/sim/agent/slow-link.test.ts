@@ -1,60 +1,40 @@
 /** Calls between datacenters, over the link of docs/internals/slow-links.md. */
 import { expect, test } from "vitest";
 import type { WireRequest } from "../../../src/http/testkit.ts";
-import { DisposableScope } from "../../../src/platform/index.ts";
-import { simPlatform, type LinkConditions } from "../../../src/platform/sim/index.ts";
-import { startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import type { LinkConditions } from "../../../src/platform/sim/index.ts";
+import { simWorld, namesOf } from "../../../src/agent/simulation/world.testkit.ts";
 
 const SLOW = { tags: "ci" } as const;
 const LINK = { latency: { kind: "fixed", ms: 100 }, bytesPerS: 100_000 } as const;
 const CUT_MS = 12_000;
-const [NEAR, CLIENT, THIRD] = ["10.0.1.1", "10.0.1.2", "10.0.3.1"];
+const [NEAR, CLIENT, THIRD] = ["10.0.0.1", "10.0.1.1", "10.2.0.1"];
 
 /** Starts the datacenter `near` with a server and a client agent, and `far` behind the link. */
 async function federate(farCount = 1, link: LinkConditions = LINK) {
-  const world = simPlatform({ seed: "slow link" });
-  const { clock, network } = world;
-  const scope = new DisposableScope();
-  const agents = new Map<string, TestAgent>();
-  const start = async (host: string, datacenter: string, ...flags: string[]): Promise<void> => {
-    const own = simPlatform({ seed: host, hostname: host.replaceAll(".", "-"), beside: world });
-    const argv = [...flags, `-datacenter=${datacenter}`, `-bind=${host}`, `-client=${host}`];
-    const agent = await startTestAgent('data_dir = "/data" primary_datacenter = "far"', {
-      platform: { ...own, network: network.at(host) },
-      argv,
-    });
-    scope.defer(() => clock.until(Promise.resolve(agent[Symbol.asyncDispose]())));
-    agents.set(host, agent);
-  };
-  const startServer = (host: string, datacenter: string, ...flags: string[]) =>
-    start(host, datacenter, "-server", `-retry-join-wan=${NEAR}`, ...flags);
-
-  await startServer(NEAR, "near", "-bootstrap-expect=1");
-  await start(CLIENT, "near", `-retry-join=${NEAR}`);
-  const far = Array.from({ length: farCount }, (_, i) => `10.0.2.${i + 1}`);
+  const world = simWorld("slow link", { hcl: 'primary_datacenter = "far"' });
+  const { clock, links } = world;
+  const far = Array.from({ length: farCount }, (_, i) => `10.1.0.${i + 1}`);
   for (const host of far) {
-    network.links.between(NEAR, host, link);
-    network.links.between(host, NEAR, link);
-    await startServer(host, "far", `-bootstrap-expect=${farCount}`, "-retry-join=10.0.2.1");
+    links.between(NEAR, host, link);
+    links.between(host, NEAR, link);
   }
+  await world.start("s c", { dc: "near" });
+  await world.start(namesOf("s", farCount), { dc: "far" });
   await clock.run(40_000);
 
   /** Returns the response, and the virtual time that it took. */
   const send = async (host: string, request: WireRequest) => {
     const startedAt = clock.now();
-    const response = await agents.get(host)?.send(request, host);
+    const response = await world.agents.find((one) => one.host === host)?.send(request);
     if (response === undefined) throw new Error(`no agent at ${host}`);
     return { ...response, ms: clock.now() - startedAt };
   };
   return {
-    clock,
+    ...world,
     far,
-    links: network.links,
-    startServer,
     get: (host: string, path: string) => send(host, { path }),
     put: (host: string, path: string, body: unknown, method = "PUT") =>
       send(host, { method, path, body: JSON.stringify(body) }),
-    [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
 }
 
@@ -170,7 +150,7 @@ test.each([
 test("a prepared query fails over from a dead datacenter within 10 s", SLOW, async () => {
   await using sites = await federate();
   const { clock, links, far, get, put } = sites;
-  await sites.startServer(THIRD, "third", "-bootstrap-expect=1");
+  await sites.start("t", { dc: "third" });
   await clock.run(20_000);
   await clock.until(put(THIRD, "/v1/agent/service/register", { Name: "web" }));
   const Service = { Service: "web", Failover: { Datacenters: ["far", "third"] } };

@@ -18,10 +18,10 @@ async function startInTurn(...configurations: readonly string[]) {
   for (const hcl of configurations) {
     const agent = await startTestAgent(hcl, { platform, argv: ARGV });
     await platform.clock.run(30_000);
-    const { body } = await platform.clock.until(agent.send({ path: "/v1/connect/ca/roots" }));
+    const { body } = await agent.call("GET /v1/connect/ca/roots");
     const warnings = agent.lines.filter((line) => /\[WARN\].*with "rollcall /.test(line));
     last = { warnings: warnings.join("\n"), roots: body };
-    await platform.clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+    await platform.clock.until(agent.stop());
   }
   return last;
 }

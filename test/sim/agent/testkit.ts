@@ -1,11 +1,10 @@
 /** Two simulated datacenters with ACLs, in which watchers in `dc2` follow a service of `dc1`. */
 import { expect } from "vitest";
-import { parseResponse, readStream } from "../../../src/http/testkit.ts";
+import { exchangeBytes } from "../../../src/http/testkit.ts";
 import { DisposableScope } from "../../../src/platform/index.ts";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { simWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
-export const [OWNER, SERVER, CLIENT] = ["10.0.1.1", "10.0.2.1", "10.0.2.2"];
+export const [OWNER, SERVER, CLIENT] = ["10.0.0.1", "10.1.0.1", "10.1.1.1"];
 export const MANAGEMENT = "management-secret";
 export const WEB = "/v1/health/service/web?dc=dc1";
 export const ALL_NODES = 'node_prefix "" { policy = "read" }';
@@ -19,38 +18,21 @@ const ACL = `primary_datacenter = "dc1"
 
 /** Starts a server in each datacenter, and a client agent in `dc2`. */
 async function startAgents(scope: DisposableScope) {
-  const world = simPlatform({ seed: "remote watches" });
+  const world = scope.use(simWorld("remote watches", { hcl: ACL }));
   const { clock, network } = world;
   network.links.between(OWNER, SERVER, LINK);
   network.links.between(SERVER, OWNER, LINK);
-  const server = ["-server", "-bootstrap-expect=1"];
-  const roles = {
-    [OWNER]: [...server, "-datacenter=dc1"],
-    [SERVER]: [...server, "-datacenter=dc2", `-retry-join-wan=${OWNER}`],
-    [CLIENT]: ["-datacenter=dc2", `-retry-join=${SERVER}`],
-  };
-  const agents = new Map<string, Awaited<ReturnType<typeof startTestAgent>>>();
-  for (const [host, role] of Object.entries(roles)) {
-    const own = simPlatform({ seed: host, hostname: `agent-${agents.size}`, beside: world });
-    const platform = { ...own, network: network.at(host) };
-    const argv = [...role, "-data-dir=/data", `-bind=${host}`, `-client=${host}`];
-    const agent = await startTestAgent(ACL, { platform, argv });
-    scope.defer(() => clock.until(Promise.resolve(agent[Symbol.asyncDispose]())));
-    agents.set(host, agent);
-  }
+  await world.start("s1");
+  await world.start("s2 c2", { dc: "dc2" });
   await clock.run(30_000);
   const send = (host: string, method: string, path: string, body = "", token = MANAGEMENT) => {
-    const agent = agents.get(host) ?? expect.fail("no such agent");
-    return agent.send({ method, path, body, headers: { "X-Consul-Token": token } }, host);
+    const agent = world.agents.find((one) => one.host === host) ?? expect.fail("no such agent");
+    return agent.request(`${method} ${path}`, body, token);
   };
   /** Calls `/v1/snapshot` in `dc1` with HTTP/1.0, so that the archive is not sent in chunks. */
   const callSnapshot = async (method: string, archive = ""): Promise<string> => {
-    const { signal } = new AbortController();
-    const stream = await network.at(OWNER).connect({ host: OWNER, port: 8500 }, { signal });
-    const headers = `X-Consul-Token: ${MANAGEMENT}\r\nContent-Length: ${archive.length}`;
-    const request = `${method} /v1/snapshot HTTP/1.0\r\n${headers}\r\n\r\n${archive}`;
-    stream.write(Buffer.from(request, "latin1"));
-    const { status, body } = parseResponse(await readStream(stream));
+    const request = `${method} /v1/snapshot?token=${MANAGEMENT}`;
+    const { status, body } = await exchangeBytes(network.at(OWNER), OWNER, request, archive);
     expect(status).toBe(200);
     return body;
   };

@@ -9,7 +9,8 @@ import { loadConfig } from "../../../src/config/index.ts";
 import type { TlsContext } from "../../../src/platform/index.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { pem } from "../../../src/tls/testkit.ts";
-import { startTestAgent, writeFile, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent, writeFile } from "../../../src/agent/testkit.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const FILES = 'ca_file = "/ca/ca.pem" cert_file = "/server.pem" key_file = "/server.key"';
 const SERVER = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
@@ -18,7 +19,7 @@ type Listener = keyof typeof PORTS;
 const LISTENERS = Object.keys(PORTS) as Listener[];
 const CLIENT: TlsContext = { cert: pem("client.pem"), key: pem("client.key") };
 
-async function start(hcl: string, argv = SERVER): Promise<TestAgent> {
+async function start(hcl: string, argv = SERVER): Promise<SimAgent> {
   const platform = simPlatform({ seed: 1 });
   platform.clock.jumpWall(400 * 86_400_000);
   await writeFile(platform, "/ca/ca.pem", pem("ca.pem"));
@@ -29,7 +30,7 @@ async function start(hcl: string, argv = SERVER): Promise<TestAgent> {
 }
 
 /** Returns whether the agent completes a handshake with a client that has these settings. */
-async function accepts(agent: TestAgent, listener: Listener, client: TlsContext = {}) {
+async function accepts(agent: SimAgent, listener: Listener, client: TlsContext = {}) {
   const { network, clock } = agent.platform;
   const { signal } = new AbortController();
   const failures = (): number =>

@@ -6,31 +6,25 @@ import type { Top } from "../../../src/model/index.ts";
 import { noLogger } from "../../../src/platform/index.ts";
 import { DEFAULT_QUERY, plaintextRpc, RpcPool } from "../../../src/rpc/index.ts";
 import { connectGrpc, soon } from "../../../src/server/grpc/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
 import {
-  startAgentCluster,
-  startTestAgent,
-  type AgentCluster,
-  type TestAgent,
-} from "../../../src/agent/testkit.ts";
+  startWorld,
+  type SimWorld,
+  type SimAgent,
+} from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const ACL = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" } }`;
 const FAST = "performance { raft_multiplier = 1 } disable_coordinates = true";
 const { signal } = new AbortController();
 
-type At = TestAgent & { readonly host?: string };
-
-function send(at: At, request: string, token = ROOT, body: unknown = "") {
-  const [method = "", path = ""] = request.split(" ");
-  const text = typeof body === "string" ? body : JSON.stringify(body);
-  const sent = at.send({ method, path, body: text, headers: { "X-Consul-Token": token } }, at.host);
-  return at.platform.clock.until(sent);
-}
+const send = (at: SimAgent, request: string, token = ROOT, body: unknown = "") =>
+  at.call(request, body, token);
 
 /** Records for 5 s, and runs `act` meanwhile. */
-async function record(at: At, path: string, act: () => Promise<unknown>, token = ROOT) {
+async function record(at: SimAgent, path: string, act: () => Promise<unknown>, token = ROOT) {
   const { clock } = at.platform;
-  const sent = at.send({ path: `/v1/${path}`, headers: { "X-Consul-Token": token } }, at.host);
+  const sent = at.send({ path: `/v1/${path}`, headers: { "X-Consul-Token": token } });
   await clock.run(500);
   await act();
   const { status, body } = await clock.until(sent);
@@ -41,7 +35,7 @@ async function record(at: At, path: string, act: () => Promise<unknown>, token =
 const callsOf = ({ Rows }: Top): Record<string, number> =>
   Object.fromEntries((Rows ?? []).map(({ Name, Calls }) => [Name, Calls]));
 
-async function createToken(at: At, Name: string, Rules: string) {
+async function createToken(at: SimAgent, Name: string, Rules: string) {
   await send(at, "PUT /v1/acl/policy", ROOT, { Name, Rules });
   const token = { Description: `for ${Name}`, Policies: [{ Name }] };
   const { body } = await send(at, "PUT /v1/acl/token", ROOT, token);
@@ -49,7 +43,7 @@ async function createToken(at: At, Name: string, Rules: string) {
 }
 
 /** Returns the connections of an agent at this address. */
-const poolAt = ({ world }: AgentCluster, host: string, more = {}): RpcPool =>
+const poolAt = (world: SimWorld, host: string, more = {}): RpcPool =>
   new RpcPool({
     ...world,
     memory: testMemory(),
@@ -64,15 +58,15 @@ test(
   "among 1,100 quiet clients, a polling loop and a watcher of a large prefix lead",
   { tags: "ci" },
   async () => {
-    await using cluster = await startAgentCluster(1, FAST);
-    const { clock } = cluster.world;
+    await using cluster = await startWorld("s1", { hcl: FAST });
+    const { clock } = cluster;
     const server = await cluster.leader();
-    const [poller, watcher] = [await cluster.addClient(FAST), await cluster.addClient(FAST)];
+    const [poller, watcher] = [await cluster.startClient(FAST), await cluster.startClient(FAST)];
     await clock.run(20_000);
     await send(server, "PUT /v1/kv/large/a", "", "x".repeat(400_000));
     const { headers } = await send(watcher, "GET /v1/kv/large/?recurse");
     const index = new Map(headers).get("X-Consul-Index");
-    const watching = watcher.send({ path: `/v1/kv/large/?recurse&index=${index}` }, watcher.host);
+    const watching = watcher.send({ path: `/v1/kv/large/?recurse&index=${index}` });
     await clock.run(100);
     const quiet = Array.from({ length: 1100 }, (_, at) =>
       poolAt(cluster, `10.1.${at >> 8}.${at % 256}`),
@@ -101,10 +95,10 @@ test(
 );
 
 test("counts a forwarded call once, and needs no leader", { tags: "ci" }, async () => {
-  await using cluster = await startAgentCluster(3, `${FAST} ${ACL}`);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: `${FAST} ${ACL}` });
+  const { clock } = cluster;
   const leader = await cluster.leader();
-  const [follower = leader, other = leader] = cluster.agents.filter((one) => one !== leader);
+  const [follower = leader, other = leader] = cluster.servers.filter((one) => one !== leader);
   await clock.run(20_000);
   // It pretends to be a server.
   await using pool = poolAt(cluster, "10.0.1.1", { ownAddress: "10.0.0.1" });
@@ -119,7 +113,7 @@ test("counts a forwarded call once, and needs no leader", { tags: "ci" }, async 
   expect(top).toMatchObject({ Agents: ["s1", "s2", "s3"], Missing: {}, DurationMs: 5000 });
 
   for (const agent of [leader, other]) {
-    await clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+    await clock.until(agent.stop());
   }
   await clock.run(10_000);
   const alone = await record(follower, "operator/top", async () => {});
@@ -194,11 +188,11 @@ test("counts DNS, streams and subscriptions, also those that started earlier", a
 test("passes the rate limits and timeouts, but only twice at a time", async () => {
   const limits = `limits { rpc_rate = 0.001 rpc_max_burst = 1 rpc_client_timeout = "1s"
     request_limits { mode = "enforcing" read_rate = 0 write_rate = 0 } }`;
-  await using cluster = await startAgentCluster(1, `${FAST} ${limits}`);
-  const { clock } = cluster.world;
-  const client = await cluster.addClient(`${FAST} ${limits}`);
+  await using cluster = await startWorld("s1", { hcl: `${FAST} ${limits}` });
+  const { clock } = cluster;
+  const client = await cluster.startClient(`${FAST} ${limits}`);
   await clock.run(20_000);
-  const start = () => client.send({ path: "/v1/operator/top" }, client.host);
+  const start = () => client.send({ path: "/v1/operator/top" });
   const statusesOf = async (count: number): Promise<number[]> => {
     const responses = await clock.until(Promise.all(Array.from({ length: count }, start)));
     return responses.map(({ status }) => status).toSorted((a, b) => a - b);

@@ -7,7 +7,8 @@ import { expect, test } from "vitest";
 import { requestText } from "../../../src/http/testkit.ts";
 import { DAY_MS, type UsageReport } from "../../../src/model/index.ts";
 import { connectGrpc, soon } from "../../../src/server/grpc/testkit.ts";
-import { startAgentCluster, startTestAgent, type TestAgent } from "../../../src/agent/testkit.ts";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
+import { startWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const ACL = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" } }`;
@@ -18,17 +19,10 @@ const READ_ALL = ["service", "node", "key"]
 const WEB_QUERY = "\0\x01\0\0\0\x01\0\0\0\0\0\0\x03web\x07service\x06consul\0\0\x01\0\x01";
 const { signal } = new AbortController();
 
-type At = TestAgent & { readonly host?: string };
+const send = (at: SimAgent, request: string, token = ROOT, json?: unknown) =>
+  at.call(request, JSON.stringify(json), token);
 
-function send(at: At, request: string, token = ROOT, json?: unknown) {
-  const [method = "", path = ""] = request.split(" ");
-  const headers = { "X-Consul-Token": token };
-  return at.platform.clock.until(
-    at.send({ method, path, body: JSON.stringify(json) ?? "", headers }, at.host),
-  );
-}
-
-async function ask(at: At, path: string, token = ROOT): Promise<UsageReport> {
+async function ask(at: SimAgent, path: string, token = ROOT): Promise<UsageReport> {
   const { status, body } = await send(at, `GET /v1/usage/${path}`, token);
   expect(status, body).toBe(200);
   return JSON.parse(body) as UsageReport;
@@ -43,7 +37,7 @@ const usesOf = ({ Uses }: UsageReport): string[] =>
     )
     .toSorted();
 
-async function createToken(at: At, Name: string, Rules: string, more = {}) {
+async function createToken(at: SimAgent, Name: string, Rules: string, more = {}) {
   const policy = await send(at, "PUT /v1/acl/policy", ROOT, { Name, Rules });
   const { body } = await send(at, "PUT /v1/acl/token", ROOT, {
     Description: Name,
@@ -55,7 +49,7 @@ async function createToken(at: At, Name: string, Rules: string, more = {}) {
 }
 
 /** Creates records, and sets the clock so that these writes are before the default period. */
-async function fill(at: At, services: readonly string[], keys: readonly string[] = []) {
+async function fill(at: SimAgent, services: readonly string[], keys: readonly string[] = []) {
   for (const Service of services) {
     await send(at, "PUT /v1/catalog/register", ROOT, {
       Node: "x",
@@ -67,13 +61,13 @@ async function fill(at: At, services: readonly string[], keys: readonly string[]
   at.platform.clock.jumpWall(31 * DAY_MS);
 }
 
-async function lookUpWeb({ platform, host = "127.0.0.1" }: At): Promise<void> {
+async function lookUpWeb({ platform, host }: SimAgent): Promise<void> {
   await using socket = await platform.network.bindDatagram({ host, port: 5353 }, () => {});
   socket.send(Buffer.from(WEB_QUERY, "latin1"), { host, port: 8600 });
   await platform.clock.run(200);
 }
 
-async function openRequest({ platform, host = "127.0.0.1" }: At, path: string) {
+async function openRequest({ platform, host }: SimAgent, path: string) {
   const stream = await platform.clock.until(
     platform.network.connect({ host, port: 8500 }, { signal }),
   );
@@ -83,10 +77,10 @@ async function openRequest({ platform, host = "127.0.0.1" }: At, path: string) {
 }
 
 test("tells from which client agent a token has read which keys, also after its deletion", async () => {
-  await using cluster = await startAgentCluster(3, `${FAST} ${ACL}`);
+  await using cluster = await startWorld("s1 s2 s3", { hcl: `${FAST} ${ACL}` });
   const server = await cluster.leader();
-  const client = await cluster.addClient(`${FAST} ${ACL}`);
-  await cluster.world.clock.run(5000);
+  const client = await cluster.startClient(`${FAST} ${ACL}`);
+  await cluster.clock.run(5000);
   const reader = await createToken(server, "reader", 'key_prefix "app/" { policy = "read" }');
   const idle = await createToken(server, "idle", READ_ALL);
   await fill(server, [], ["app/config/db/port", "app/old/port", "secret/a/b"]);
@@ -112,18 +106,18 @@ test("tells from which client agent a token has read which keys, also after its 
     { Node: "c1", AccessorID: reader.AccessorID, TokenDescription: "(deleted)", DaysUsed: 1 },
   ]);
 
-  const other = cluster.agents.find((one) => one !== server) ?? server;
-  await cluster.world.clock.until(Promise.resolve(other.agent[Symbol.asyncDispose]()));
+  const other = cluster.servers.find((one) => one !== server) ?? server;
+  await cluster.clock.until(Promise.resolve(other.agent[Symbol.asyncDispose]()));
   expect((await ask(server, "key/app/old/")).Verdicts).toMatchObject([
     { Verdict: "unknown", Reason: `Server ${other.name} is not responding.` },
   ]);
 });
 
 test("a visit in the web UI is a use of its token, but not of what it reads", async () => {
-  await using cluster = await startAgentCluster(1, `${FAST} ${ACL}`);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1", { hcl: `${FAST} ${ACL}` });
+  const { clock } = cluster;
   const server = await cluster.leader();
-  const client = await cluster.addClient(`${FAST} ${ACL}`);
+  const client = await cluster.startClient(`${FAST} ${ACL}`);
   await clock.run(5000);
   const rules = `${READ_ALL} key_prefix "app/" { policy = "write" }`;
   const person = await createToken(server, "person", rules);
@@ -139,7 +133,7 @@ test("a visit in the web UI is a use of its token, but not of what it reads", as
       ["GET", "/v1/kv/app/read/?keys"],
       ["PUT", "/v1/kv/app/written/a"],
     ] as const) {
-      await clock.until(at.send({ method, path, headers }, at.host));
+      await clock.until(at.send({ method, path, headers }));
     }
   }
 
@@ -158,10 +152,10 @@ test("a visit in the web UI is a use of its token, but not of what it reads", as
 });
 
 test("counts the feeds, cached answers and DNS queries of a client agent", async () => {
-  await using cluster = await startAgentCluster(1, FAST);
-  const { clock } = cluster.world;
+  await using cluster = await startWorld("s1", { hcl: FAST });
+  const { clock } = cluster;
   const server = await cluster.leader();
-  const client = await cluster.addClient(FAST);
+  const client = await cluster.startClient(FAST);
   await clock.run(5000);
   await fill(server, ["web", "db", "cache"]);
   await lookUpWeb(client);
@@ -214,10 +208,10 @@ test.each([
   ["GET /v1/kv/a/b/c?dc=dc2", ""],
   ["PUT /v1/txn", "a/c/ top"],
 ])("%s uses: %s", async (request, expected) => {
-  await using cluster = await startAgentCluster(1, FAST);
+  await using cluster = await startWorld("s1", { hcl: FAST });
   const server = await cluster.leader();
-  const client = await cluster.addClient(FAST);
-  await cluster.world.clock.run(3000);
+  const client = await cluster.startClient(FAST);
+  await cluster.clock.run(3000);
   await fill(server, [], ["a/b/c", "a/b/d", "a/c/d", "a/x", "ab", "top"]);
   const ops = ["a/c/d", "top"].map((Key) => ({ KV: { Verb: "get", Key } }));
   for (const agent of [server, client]) {
@@ -227,7 +221,7 @@ test.each([
     expect(verdicts.flatMap(([name, verdict]) => (verdict === "used" ? name : [])).join(" ")).toBe(
       expected,
     );
-    cluster.world.clock.jumpWall(31 * DAY_MS);
+    cluster.clock.jumpWall(31 * DAY_MS);
   }
 });
 
@@ -381,24 +375,23 @@ test("counts the token of a gRPC call for peerings, as Consul's client agents ma
 });
 
 test("the reports of one token do not keep another token waiting", async () => {
-  await using cluster = await startAgentCluster(2, `${FAST} ${ACL}`);
+  await using cluster = await startWorld("s1 s2", { hcl: `${FAST} ${ACL}` });
   const server = await cluster.leader();
-  await cluster.world.clock.run(2000);
-  cluster.world.network.links.everywhere({ latency: { kind: "uniform", minMs: 20, maxMs: 21 } });
+  await cluster.clock.run(2000);
+  cluster.links.everywhere({ latency: { kind: "uniform", minMs: 20, maxMs: 21 } });
   const finished: string[] = [];
   const request = async (token: string) => {
-    const headers = { "X-Consul-Token": token };
-    await server.send({ method: "GET", path: "/v1/usage/graph", headers }, server.host);
+    await server.request("GET /v1/usage/graph", undefined, token);
     finished.push(token);
   };
   const flood = Array.from({ length: 20 }, () => request(""));
-  await cluster.world.clock.run(100);
-  await cluster.world.clock.until(Promise.all([...flood, request(ROOT)]));
+  await cluster.clock.run(100);
+  await cluster.clock.until(Promise.all([...flood, request(ROOT)]));
   expect(finished.indexOf(ROOT)).toBeLessThan(10);
 });
 
 test("usage.enabled = false records nothing, and deletes the file", async () => {
-  await using cluster = await startAgentCluster(1, `${FAST} usage { enabled = false }`);
+  await using cluster = await startWorld("s1", { hcl: `${FAST} usage { enabled = false }` });
   const first = await cluster.leader();
   await first.platform.disk.replace("/data/usage.jsonl", Buffer.from("old"));
   const server = await cluster.restart(first);

@@ -12,7 +12,9 @@
  *
  * Each event is checked once, when it occurs, against a summary of the earlier events.
  */
-export class Violation extends Error {}
+import { Violation } from "../../../src/agent/simulation/violation.testkit.ts";
+
+export { Violation };
 
 interface SeenEntry {
   readonly index: number;

@@ -16,8 +16,11 @@ import { OrderedMap, OrderedSet } from "../../../src/server/state/ordered-map.ts
 import { emptyTables } from "../../../src/server/state/tables.ts";
 import { WriteTx } from "../../../src/server/state/write-tx.ts";
 import { runDatacenter } from "../datacenter/datacenter-run.ts";
-import { StoreInvariants } from "./store-invariants.ts";
-import { namedTablesOf, validateTable } from "./table-checks.ts";
+import { StoreInvariants } from "../../../src/agent/simulation/store-invariants.testkit.ts";
+import {
+  namedTablesOf,
+  validateTable,
+} from "../../../src/agent/simulation/table-checks.testkit.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -29,7 +29,7 @@ import {
 import { bootstrap } from "../../../src/raft/repair/recover-cluster.ts";
 import { RULES, type Rules } from "../../../src/raft/core/rules.ts";
 import { openWal, type Wal } from "../../../src/raft/wal/index.ts";
-import { ApplyFaults } from "../harness/apply-faults.ts";
+import { ApplyFaults } from "../../../src/agent/simulation/apply-faults.testkit.ts";
 import { Violation, type Invariants } from "../checkers/invariants.ts";
 import { READ_INDEX_BYTE, readIndexClient, serveReadIndexes } from "./read-index-connection.ts";
 import { Registers, type RegisterResult } from "../checkers/registers.ts";

@@ -9,7 +9,7 @@ import type { Datacenter } from "./datacenter.ts";
 import type { Applied } from "./datacenter-stores.ts";
 import { httpClient } from "../harness/http-client.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 /** A node without an agent, so that only this client changes its service. */
 export const EXTERNAL_NODE = "external";

@@ -9,13 +9,13 @@
  */
 import { SERF_HEALTH } from "../../../src/model/index.ts";
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { EXTERNAL_NODE } from "./datacenter-ages.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import type { Applied } from "./datacenter-stores.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const REQUEST_TIMEOUT_MS = 5000;
 /** Maximum delay between a member event and its command. */

@@ -7,7 +7,7 @@ import { followAdvice } from "./datacenter-operator.ts";
 import { QuotaFiller } from "./datacenter-quota.ts";
 import { Nemesis } from "../harness/nemesis.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const SHORT_MS = 2000;
 const RESTART_EVERY_MS = 5000;

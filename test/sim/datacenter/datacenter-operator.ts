@@ -4,7 +4,7 @@
  * leaves the agent down, and fails the run.
  */
 import { asksForReplacement } from "../harness/damaged-servers.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const DATA_DIR = "/data";
 const DELETE_FILE = /(\/data\/\S+) is (?:damaged|invalid).*[dD]elete the file/;

@@ -6,7 +6,6 @@
 import { SimRandom, type ProcessLifetime } from "../../../src/platform/sim/index.ts";
 import { SERVER_RULES, type ServerRules } from "../../../src/server/server-rules.ts";
 import type { Store } from "../../../src/server/state/index.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { AgeClients } from "./datacenter-ages.ts";
 import { CatalogChecker } from "./datacenter-catalog.ts";
 import { Datacenter } from "./datacenter.ts";
@@ -27,6 +26,7 @@ import {
 import { Watchers } from "./datacenter-watchers.ts";
 import { KvClients, type MarkedCall } from "./datacenter-kv-clients.ts";
 import { Violation } from "../checkers/invariants.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export interface MutationContext {
   readonly datacenter: Datacenter;

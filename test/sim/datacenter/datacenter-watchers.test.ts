@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { simPlatform, SimRandom } from "../../../src/platform/sim/index.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { Watcher } from "./datacenter-watchers.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 /**
  * Runs a watcher whose first query is answered and whose second one is refused. Returns the

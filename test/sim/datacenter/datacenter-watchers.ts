@@ -14,7 +14,6 @@
 import { headerOf } from "../../../src/http/testkit.ts";
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
 import type { Condition } from "../../../src/raft/index.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import type { Datacenter } from "./datacenter.ts";
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { LOCK_KEY } from "./datacenter-locks.ts";
@@ -22,6 +21,7 @@ import type { DatacenterSwarm } from "./datacenter-swarm.ts";
 import { KV_PREFIX } from "./datacenter-kv-clients.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const QUERIES = [
   `/v1/kv/${KV_PREFIX}?recurse`,

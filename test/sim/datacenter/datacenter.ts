@@ -1,14 +1,15 @@
 /** A simulated datacenter of complete agents. */
 import {
-  simPlatform,
   SimRandom,
   type ProcessLifetime,
   type SimPlatform,
 } from "../../../src/platform/sim/index.ts";
 import type { ServerRules } from "../../../src/server/index.ts";
-import { SimAgent, type AgentEvent } from "../harness/simulated-agent.ts";
+import type { AgentEvent } from "../../../src/agent/simulation/agent.testkit.ts";
 import type { DatacenterSwarm } from "./datacenter-swarm.ts";
 import { Violation } from "../checkers/invariants.ts";
+import { type FaultWorld, faultWorld } from "../harness/fault-world.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export type RulesOf = (agent: SimAgent, lifetime: ProcessLifetime) => Partial<ServerRules>;
 
@@ -35,7 +36,7 @@ const RESTART_MS = 1500;
 const START_LIMIT_MS = 60_000;
 
 export class Datacenter {
-  readonly world: SimPlatform;
+  readonly world: FaultWorld;
   readonly agents: readonly SimAgent[];
   /** The voters, then the read replicas. */
   readonly servers: readonly SimAgent[];
@@ -49,7 +50,10 @@ export class Datacenter {
   #isStopped = false;
 
   constructor({ seed, swarm, rulesOf, settings = "", clientDnsPort = -1 }: DatacenterOptions) {
-    this.world = simPlatform({ seed });
+    this.world = faultWorld(seed, {
+      rulesOf,
+      onEvent: (agent, event) => this.#onAgentEvent(agent, event),
+    });
     this.random = new SimRandom(`${seed} datacenter`);
     const { serverCount, replicaCount = 0, clientCount, latencyMs, lossRatio } = swarm;
     this.world.network.links.everywhere({
@@ -57,19 +61,11 @@ export class Datacenter {
       lossRatio,
     });
     const agentOf = (name: string, isServer: boolean): SimAgent =>
-      new SimAgent(
-        {
-          name,
-          isServer,
-          seed,
-          world: this.world,
-          clockRate: 1 + swarm.drift * (2 * this.random.float() - 1),
-          settings: `${isServer ? serverSettings(swarm) : clientSettings(clientDnsPort)} ${settings}`,
-          rulesOf,
-          onEvent: (agent, event) => this.#onAgentEvent(agent, event),
-        },
-        this.#freshHost(),
-      );
+      this.world.add(name, {
+        host: this.#freshHost(),
+        clockRate: 1 + swarm.drift * (2 * this.random.float() - 1),
+        hcl: `${isServer ? serverSettings(swarm) : clientSettings(clientDnsPort)} ${settings}`,
+      });
     const named = (count: number, letter: string): string[] =>
       Array.from({ length: count }, (_, at) => `${letter}${at + 1}`);
     const serverNames = [...named(serverCount, "s"), ...named(replicaCount, "r")];
@@ -97,7 +93,7 @@ export class Datacenter {
 
   /** Resolves after this time in the simulation. */
   sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => this.clock.after(durationMs, resolve));
+    return this.world.sleep(durationMs);
   }
 
   async start(): Promise<void> {
@@ -141,8 +137,7 @@ export class Datacenter {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    for (const agent of this.agents) agent.crash();
-    await this.clock.settle();
+    await this.world.end();
   }
 
   /** Restarts agents that exited. Only a disk error or damage may cause that. */

@@ -1,10 +1,11 @@
 /** A simulated network of complete agents, in which one target has one of three faults. */
 import { Duplex } from "node:stream";
 import { expect } from "vitest";
-import { startTestAgent, writeFile, type TestAgent } from "../../../src/agent/testkit.ts";
-import { DisposableScope, type IpAddress } from "../../../src/platform/index.ts";
-import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
+import { writeFile } from "../../../src/agent/testkit.ts";
+import type { IpAddress } from "../../../src/platform/index.ts";
+import type { SimPlatform } from "../../../src/platform/sim/index.ts";
 import { pem } from "../../../src/tls/testkit.ts";
+import { simWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export const FAULTS = ["refuses", "drops packets", "accepts and never answers"] as const;
 /** A further fault, for places that use TLS. */
@@ -25,9 +26,7 @@ const TLS_FILES = [
 const POLL_MS = 50;
 const WAIT_MAX_MS = 180_000;
 
-export interface Node extends TestAgent {
-  readonly host: string;
-}
+export type Node = SimAgent;
 interface Dialed extends IpAddress {
   readonly from: string;
   readonly stream: Duplex;
@@ -40,12 +39,11 @@ function silenced(stream: Duplex): Duplex {
 }
 
 export class FaultyNetwork implements AsyncDisposable {
-  readonly world = simPlatform({ seed: "failover" });
+  readonly world = simWorld("failover", { isBare: true, isServer: false });
   readonly clock = this.world.clock;
   readonly fault: Fault;
   /** When the faulty target was first dialed. */
   firstFaultAtMs: number | undefined;
-  readonly #scope = new DisposableScope();
   readonly #machines = new Map<string, SimPlatform>();
   readonly #dialed: Dialed[] = [];
   /** Further addresses of healthy hosts. */
@@ -75,7 +73,8 @@ export class FaultyNetwork implements AsyncDisposable {
     if (known !== undefined) return known;
 
     const hostname = `n${from.replaceAll(".", "-")}`;
-    const network = this.world.network.at(from);
+    const machine = this.world.machine(from, hostname, from);
+    const { network } = machine;
     const connect = network.connect.bind(network);
     const secure = network.secure.bind(network);
     const faultyStreams = new WeakSet<Duplex>();
@@ -94,7 +93,6 @@ export class FaultyNetwork implements AsyncDisposable {
       const secured = await secure(stream, options);
       return faultyStreams.has(stream) ? silenced(secured) : secured;
     };
-    const machine = { ...simPlatform({ seed: from, hostname, beside: this.world }), network };
     for (const name of TLS_FILES) await writeFile(machine, `/${name}`, pem(name));
     this.#machines.set(from, machine);
     return machine;
@@ -102,14 +100,12 @@ export class FaultyNetwork implements AsyncDisposable {
 
   async start(host: string, hcl: string, ...flags: readonly string[]): Promise<Node> {
     const platform = await this.machine(host);
-    const argv = ["-data-dir=/data", `-bind=${host}`, `-client=${host}`, ...flags];
-    const agent = await this.clock.until(startTestAgent(hcl, { platform, argv }), WAIT_MAX_MS);
-    this.#scope.defer(() => this.stop(agent));
-    return { ...agent, host };
+    const agent = this.world.add(platform.host.hostname, { host, hcl, flags, platform });
+    return this.clock.until(agent.startOrThrow(), WAIT_MAX_MS);
   }
 
-  stop(agent: TestAgent): Promise<void> {
-    return this.clock.until(Promise.resolve(agent[Symbol.asyncDispose]()));
+  stop(agent: SimAgent): Promise<void> {
+    return this.clock.until(agent.stop());
   }
 
   /** Returns two further addresses of a healthy host. */
@@ -147,9 +143,7 @@ export class FaultyNetwork implements AsyncDisposable {
 
   /** Sends a request, and returns the body of its response, which must have status 200. */
   async send(node: Node, method: string, path: string, body: unknown = ""): Promise<string> {
-    const text = typeof body === "string" ? body : JSON.stringify(body);
-    const sent = node.send({ method, path, body: text }, node.host);
-    const response = await this.clock.until(sent, WAIT_MAX_MS);
+    const response = await this.clock.until(node.request(`${method} ${path}`, body), WAIT_MAX_MS);
     expect(response.status, response.body).toBe(200);
     return response.body;
   }
@@ -173,6 +167,6 @@ export class FaultyNetwork implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#scope[Symbol.asyncDispose]();
+    await this.world[Symbol.asyncDispose]();
   }
 }

@@ -7,8 +7,8 @@
 import { expect, test } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";
 import { httpClient } from "../harness/http-client.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startDefaultCluster } from "../scenarios/default-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 /** The time within which a client agent has selected a follower. */
 const REBALANCE_MS = 185_000;

@@ -3,16 +3,11 @@
  * change must be in the history of each server once, or in a gap that it reports. Faults of
  * journals alone must not fail a write, nor change the condition of a server.
  */
-import { readStream } from "../../../src/http/testkit.ts";
-import {
-  DAMAGE_KINDS,
-  drawDamage,
-  simPlatform,
-  SimRandom,
-} from "../../../src/platform/sim/index.ts";
-import { httpClient } from "../harness/http-client.ts";
+import { exchangeBytes } from "../../../src/http/testkit.ts";
+import { DAMAGE_KINDS, drawDamage, SimRandom } from "../../../src/platform/sim/index.ts";
 import { Violation } from "../checkers/invariants.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 const SETTINGS =
   'ports { serf_wan = -1 dns = -1 } disable_coordinates = true retry_interval = "1s" bootstrap_expect = 3 ' +
@@ -60,8 +55,7 @@ export async function runHistory(seed: number, counts: HistoryCounts): Promise<v
   } catch (error) {
     throw error instanceof Violation ? new Violation(`SEED=${seed}: ${error.message}`) : error;
   } finally {
-    for (const server of run.servers) server.crash();
-    await run.world.clock.settle();
+    await run.world.end();
   }
 }
 
@@ -70,7 +64,6 @@ class HistoryRun {
   readonly servers: readonly SimAgent[];
   readonly #random: SimRandom;
   readonly #counts: HistoryCounts;
-  readonly #http;
   readonly #acknowledged: Change[] = [];
   /** The value of the key, by the index of its write. */
   readonly #values = new Map<number, string>();
@@ -82,22 +75,12 @@ class HistoryRun {
   #backup: string | undefined;
 
   constructor(seed: string, counts: HistoryCounts) {
-    const world = simPlatform({ seed });
-    world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 2 } });
+    const world = faultWorld(seed, { latencyMs: 2, callerHost: CLIENT_HOST, hcl: SETTINGS });
     this.world = world;
     this.#random = new SimRandom(seed);
     this.#counts = counts;
-    this.#http = httpClient(world, CLIENT_HOST);
     const hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
-    this.servers = hosts.map((host, at) => {
-      const identity = { name: `s${at + 1}`, isServer: true, settings: SETTINGS, clockRate: 1 };
-      const server = new SimAgent(
-        { ...identity, seed, world, rulesOf: () => ({}), onEvent: () => {} },
-        host,
-      );
-      server.peers = hosts;
-      return server;
-    });
+    this.servers = ["s1", "s2", "s3"].map((name) => world.add(name, { peers: hosts }));
   }
 
   async run(): Promise<void> {
@@ -113,7 +96,7 @@ class HistoryRun {
       if (isCalm && (!isWritten || impaired)) {
         throw new Violation(`a fault of a journal has stopped ${impaired?.name ?? "a write"}`);
       }
-      await this.#sleep(random.between(0, 800));
+      await this.world.sleep(random.between(0, 800));
       if (random.chance(0.3)) await this.#repairs.shift()?.();
     }
     for (const repair of this.#repairs) await repair();
@@ -276,18 +259,14 @@ class HistoryRun {
       isCurrent && (store?.lastIndex ?? 0) >= (this.#acknowledged.at(-1)?.Index ?? 0);
     while (!(isWritten && this.servers.every(hasAll))) {
       if (this.world.clock.now() > endMs) throw new Violation("the servers do not recover");
-      await this.#sleep(100);
+      await this.world.sleep(100);
       isWritten ||= this.servers.some(({ isLeader }) => isLeader) && (await this.#write());
     }
   }
 
   /** Returns the body of a response with status 200. */
   async #send(request: string, body = "", server = this.#pickUp()) {
-    const [method = "", path = ""] = request.split(" ");
-    const response = await this.#http({
-      host: server.host,
-      method,
-      path,
+    const response = await this.world.http(server, request, {
       timeoutMs: 30_000,
       ...(body && { body }),
     });
@@ -296,13 +275,8 @@ class HistoryRun {
 
   /** Sends and returns bytes, as Latin-1. */
   async #exchange({ host }: SimAgent, request: string, body = ""): Promise<string | undefined> {
-    const { signal } = new AbortController();
-    const stream = await this.world.network
-      .at(CLIENT_HOST)
-      .connect({ host, port: 8500 }, { signal });
-    const head = `${request} HTTP/1.0\r\nContent-Length: ${body.length}\r\n\r\n`;
-    stream.write(Buffer.from(head + body, "latin1"));
-    return /^HTTP\S+ 200 .*?\r\n\r\n(.*)$/s.exec(await readStream(stream))?.[1];
+    const response = await exchangeBytes(this.world.network.at(CLIENT_HOST), host, request, body);
+    return response.status === 200 ? response.body : undefined;
   }
 
   #pickUp(): SimAgent {
@@ -311,10 +285,6 @@ class HistoryRun {
 
   #pick<T>(items: readonly T[]): T {
     return items[this.#random.between(0, items.length - 1)] as T;
-  }
-
-  #sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => this.world.clock.after(durationMs, resolve));
   }
 
   #count(name: string, count = 1): void {

@@ -19,7 +19,7 @@ import { drawDatacenterSwarm, type DatacenterSwarm } from "../datacenter/datacen
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export interface VersionsResult {
   readonly violation: string | undefined;

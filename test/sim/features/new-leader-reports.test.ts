@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import { expect, test } from "vitest";
-import { startAgentCluster } from "../../../src/agent/testkit.ts";
+import { startWorld } from "../../../src/agent/simulation/world.testkit.ts";
 
 type Health = {
   readonly Healthy: boolean;
@@ -12,12 +12,12 @@ type Health = {
 };
 
 test("the first reports of a new leader name only the dead server", async () => {
-  await using cluster = await startAgentCluster(3, 'backup { path = "/backups" }');
-  const { clock, network } = cluster.world;
+  await using cluster = await startWorld("s1 s2 s3", { hcl: 'backup { path = "/backups" }' });
+  const { clock, network } = cluster;
   const dead = await cluster.leader();
   await clock.run(30_000);
 
-  const others = cluster.agents.filter((agent) => agent !== dead);
+  const others = cluster.servers.filter((agent) => agent !== dead);
   const names = others.map(({ name }) => name);
   // Gossip still reaches the former leader, so the new one waits for its response.
   const hosts = others.map(({ host }) => host);
@@ -27,7 +27,7 @@ test("the first reports of a new leader name only the dead server", async () => 
   const asked = others[0]!;
   const [healthyLists, backupStates] = [new Set<string>(), new Set<boolean>()];
   const read = async (path: string, note: (body: Health) => void): Promise<void> => {
-    const { status, body } = await asked.send({ path: `/v1/operator/${path}` }, asked.host);
+    const { status, body } = await asked.send({ path: `/v1/operator/${path}` });
     if (status !== 500) note(JSON.parse(body) as Health);
   };
   const reads: Promise<void>[] = [];

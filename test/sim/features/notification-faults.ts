@@ -1,8 +1,8 @@
 /** The faults of servers, networks and tokens under which notifications-run.ts checks messages. */
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import type { NotifiedCluster, TokenState } from "./notified-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export const PAUSE_MS = 45_000;
 const RPC_PORT = 8300;

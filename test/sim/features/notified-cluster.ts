@@ -4,10 +4,9 @@
  */
 import { startReceiver, type JsonMessage } from "../../../src/agent/notify/testkit.ts";
 import type { Clock } from "../../../src/platform/index.ts";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { HEARTBEAT_INTERVAL_MS } from "../../../src/server/consensus/consensus.ts";
-import { httpClient } from "../harness/http-client.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/agent/notify/index.ts";
@@ -55,9 +54,8 @@ export type ReceiverMode = "working" | "refusing" | "hanging" | "silent";
 
 /** @param receiverSettings further settings of the receiver, in HCL */
 export async function startNotifiedCluster(seed: string, receiverSettings = "") {
-  const world = simPlatform({ seed });
+  const world = faultWorld(seed, { latencyMs: 1, stretch: STRETCH });
   const { clock } = world;
-  world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 1 } });
 
   const state = { mode: "working" as ReceiverMode };
   const deliveries: Delivery[] = [];
@@ -86,23 +84,21 @@ export async function startNotifiedCluster(seed: string, receiverSettings = "") 
   const hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
   const servers = hosts.map((host, at) => {
     const name = `s${at + 1}`;
-    const options = { name, isServer: true, seed, world, clockRate: 1, settings: settingsOf(name) };
-    const server = new SimAgent(
-      { ...options, stretch: STRETCH, rulesOf: () => ({}), onEvent: () => {} },
-      host,
-    );
-    server.peers = hosts.filter((other) => other !== host);
+    const peers = hosts.filter((other) => other !== host);
+    const server = world.add(name, { hcl: settingsOf(name), peers });
     server.disk.capacityBytes = 50e9;
     return server;
   });
-  await clock.until(Promise.all(servers.map((server) => server.start())));
+  await clock.until(world.startAll());
 
-  const send = httpClient(world, "10.0.9.1");
-  const request = async ({ host }: SimAgent, method: string, path: string, body?: object) => {
+  const request = async (agent: SimAgent, method: string, path: string, body?: object) => {
     const headers = { Connection: "keep-alive", "X-Consul-Token": ROOT };
     const text = body === undefined ? "" : JSON.stringify(body);
-    const call = { host, method, path: `/v1/${path}`, headers, body: text };
-    return await send({ ...call, timeoutMs: REQUEST_TIMEOUT_MS });
+    return await world.http(agent, `${method} /v1/${path}`, {
+      headers,
+      body: text,
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    });
   };
   /** Tries a write at each server in turn, until one confirms it. */
   const write = async (method: string, path: string, body?: object): Promise<void> => {
@@ -142,10 +138,7 @@ export async function startNotifiedCluster(seed: string, receiverSettings = "") 
     async put(server: SimAgent, path: string, body: object = {}): Promise<boolean> {
       return (await request(server, "PUT", path, body))?.status === 200;
     },
-    async [Symbol.asyncDispose]() {
-      for (const server of servers) server.crash();
-      await clock.settle();
-    },
+    [Symbol.asyncDispose]: world.end,
   };
 }
 

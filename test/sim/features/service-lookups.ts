@@ -10,8 +10,8 @@ import { deadlineSignal } from "../../../src/platform/index.ts";
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
 import type { Datacenter } from "../datacenter/datacenter.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { READER, ROOT, type Instance, type WatchedService } from "./watched-service.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const TIMEOUT_MS = 3000;
 /**

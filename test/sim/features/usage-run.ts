@@ -4,15 +4,10 @@
  * with only orderly restarts and replacements, each verdict must be exact.
  */
 import type { UsageReport } from "../../../src/model/index.ts";
-import {
-  DAMAGE_KINDS,
-  drawDamage,
-  simPlatform,
-  SimRandom,
-} from "../../../src/platform/sim/index.ts";
+import { DAMAGE_KINDS, drawDamage, SimRandom } from "../../../src/platform/sim/index.ts";
 import { Violation } from "../checkers/invariants.ts";
-import { httpClient } from "../harness/http-client.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 /**
@@ -50,20 +45,15 @@ export async function runUsage(seed: number, counts: UsageCounts): Promise<void>
   } catch (error) {
     throw error instanceof Violation ? new Violation(`SEED=${seed}: ${error.message}`) : error;
   } finally {
-    for (const agent of run.agents) agent.crash();
-    await run.world.clock.settle();
+    await run.world.end();
   }
 }
 
 class UsageRun {
   readonly world;
-  /** All agents that have ever run, including the replaced ones. */
-  readonly agents: SimAgent[] = [];
   #servers: SimAgent[] = [];
-  readonly #seed: string;
   readonly #random: SimRandom;
   readonly #counts: UsageCounts;
-  readonly #http;
   /**
    * The last step in which a call that used a record was answered, by `Kind Name`. The next map has
    * the last step with any call.
@@ -74,19 +64,16 @@ class UsageRun {
   readonly #events: Event[] = [];
 
   constructor(seed: string, counts: UsageCounts) {
-    this.world = simPlatform({ seed });
-    this.world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 2 } });
-    this.#seed = seed;
+    this.world = faultWorld(seed, { latencyMs: 2, hcl: SETTINGS });
     this.#random = new SimRandom(seed);
     this.#counts = counts;
-    this.#http = httpClient(this.world, "10.0.9.1");
   }
 
   async run(): Promise<void> {
     const isOrderly = this.#random.chance(0.4);
     this.#servers = [1, 2, 3].map(() => this.#newAgent(true, "bootstrap_expect = 3"));
     const client = this.#newAgent(false);
-    await Promise.all(this.agents.map((agent) => this.#start(agent)));
+    await Promise.all(this.world.agents.map((agent) => this.#start(agent)));
     await this.#settle(isOrderly);
     await this.#fill();
     for (let step = 0; step < STEP_COUNT; step += 1) {
@@ -103,18 +90,9 @@ class UsageRun {
     for (let step = 0; step < STEP_COUNT; step += 1) await this.#check(step, isOrderly);
   }
 
-  #newAgent(isServer: boolean, more = ""): SimAgent {
-    const number = this.agents.length + 1;
-    const identity = {
-      name: `n${number}`,
-      isServer,
-      settings: `${SETTINGS} ${more}`,
-      clockRate: 1,
-    };
-    const options = { seed: this.#seed, world: this.world, rulesOf: () => ({}), onEvent: () => {} };
-    const agent = new SimAgent({ ...identity, ...options }, `10.0.0.${number}`);
-    this.agents.push(agent);
-    return agent;
+  /** Adds to `world.agents`: all agents that have ever run, including the replaced ones. */
+  #newAgent(isServer: boolean, hcl = ""): SimAgent {
+    return this.world.add(`n${this.world.agents.length + 1}`, { isServer, hcl });
   }
 
   async #start(agent: SimAgent): Promise<void> {
@@ -270,7 +248,7 @@ class UsageRun {
       if (count > 400) {
         throw new Violation(`the cluster does not settle after: ${this.#events.join(", ")}`);
       }
-      await new Promise<void>((resolve) => this.world.clock.after(300, resolve));
+      await this.world.sleep(300);
     }
   }
 
@@ -281,11 +259,10 @@ class UsageRun {
   }
 
   /** Sends an HTTP request to an agent. Returns undefined unless the status is 200. */
-  async #send({ host }: SimAgent, request: string, token: string, json?: unknown) {
-    const [method = "", path = ""] = request.split(" ");
+  async #send(agent: SimAgent, request: string, token: string, json?: unknown) {
     const headers = { Connection: "keep-alive", "X-Consul-Token": token };
     const body = JSON.stringify(json) ?? "";
-    const response = await this.#http({ host, method, path, headers, body, timeoutMs: 10_000 });
+    const response = await this.world.http(agent, request, { headers, body, timeoutMs: 10_000 });
     return response?.status === 200 ? response.body : undefined;
   }
 

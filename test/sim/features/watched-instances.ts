@@ -22,7 +22,6 @@ import { drawDatacenterSwarm, type DatacenterSwarm } from "../datacenter/datacen
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { drawLookupSettings, ServiceLookups, type LookupSettings } from "./service-lookups.ts";
 import {
   callOf,
@@ -34,6 +33,7 @@ import {
   WatchedService,
   type Instance,
 } from "./watched-service.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 /**
  * Returns settings that enable ACLs and keep dead servers. Otherwise autopilot would remove a

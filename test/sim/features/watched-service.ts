@@ -10,7 +10,7 @@ import { InstanceJoin } from "../../../src/server/endpoints/instance-join.ts";
 import { indexRow, type ReadView, type Store } from "../../../src/server/state/index.ts";
 import { httpClient, type HttpCall, type SendHttp } from "../harness/http-client.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 /** The management token, which the settings of the agents must name. */
 export const ROOT = "11111111-2222-4333-8444-555555555555";

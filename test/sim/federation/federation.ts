@@ -7,13 +7,14 @@
  * 3. Each query causes a bounded number of requests between servers: no loops, no endless retries.
  * 4. After the end of all faults, all agents reach all datacenters.
  */
-import { SimRandom, simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
+import { SimRandom } from "../../../src/platform/sim/index.ts";
 import type { IncomingCall } from "../../../src/server/routing/answerer.ts";
 import { SERVER_RULES } from "../../../src/server/server-rules.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
 import type { WireResponse } from "../../../src/http/testkit.ts";
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
+import { type FaultWorld, faultWorld } from "../harness/fault-world.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export const DATACENTER_COUNT = 5;
 /** The least one-way latency between datacenters. Round trips take 20 to 300 ms. */
@@ -28,7 +29,7 @@ export interface Site {
 }
 
 export class Federation {
-  readonly world: SimPlatform;
+  readonly world: FaultWorld;
   readonly random: SimRandom;
   readonly sites: readonly Site[];
   /**
@@ -37,35 +38,19 @@ export class Federation {
   keyRequests = 0;
 
   constructor(seed: string) {
-    this.world = simPlatform({ seed });
+    const rulesOf = () => ({ answersLocally: (sent: IncomingCall) => this.#answersLocally(sent) });
+    this.world = faultWorld(seed, { rulesOf });
     this.random = new SimRandom(`${seed} federation`);
     const names = Array.from({ length: DATACENTER_COUNT }, (_, i) => `dc${i + 1}`);
-    this.sites = names.map((name, i) => this.#site(name, i + 1, seed));
+    this.sites = names.map((name, i) => this.#site(name, i + 1));
     this.#setLatencies();
-  }
-
-  get agents(): readonly SimAgent[] {
-    return this.sites.flatMap(({ servers, client }) => [...servers, client]);
-  }
-
-  sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => this.world.clock.after(durationMs, resolve));
-  }
-
-  start(): Promise<unknown> {
-    return Promise.all(this.agents.map((agent) => agent.start()));
-  }
-
-  async stop(): Promise<void> {
-    for (const agent of this.agents) agent.crash();
-    await this.world.clock.settle();
   }
 
   /**
    * Creates a datacenter. Every second one has three servers. The others have one server, and can
    * fail as a whole.
    */
-  #site(name: string, number: number, seed: string): Site {
+  #site(name: string, number: number): Site {
     const serverCount = number % 2 === 0 ? 3 : 1;
     const hosts = Array.from({ length: serverCount }, (_, i) => hostOf(number, i + 1));
     const clientHost = hostOf(number, 100);
@@ -79,22 +64,9 @@ export class Federation {
       const own = isServer
         ? `bootstrap_expect = ${serverCount} retry_join_wan = [${others.join()}]`
         : "";
-      const agent = new SimAgent(
-        {
-          name: agentName,
-          isServer,
-          seed,
-          world: this.world,
-          clockRate: 1,
-          settings: settings + own,
-          rulesOf: () => ({ answersLocally: (sent) => this.#answersLocally(sent) }),
-          onEvent: () => {},
-        },
-        host,
-      );
       // After a graceful leave, an agent needs addresses to join, even a single server.
-      agent.peers = [...hosts, clientHost].filter((other) => other !== host);
-      return agent;
+      const peers = [...hosts, clientHost].filter((other) => other !== host);
+      return this.world.add(agentName, { host, hcl: settings + own, peers });
     };
     return {
       name,
@@ -162,7 +134,7 @@ export async function runFederation(seed: number | string): Promise<FederationRe
     if (!(error instanceof Violation)) throw error;
     violation = error.message;
   }
-  await federation.stop();
+  await federation.world.end();
   const { timeline, sent, answered } = run;
   const { keyRequests, world } = federation;
   return {
@@ -190,7 +162,7 @@ class FederationRun {
     this.#random = federation.random.fork("run");
     // Clients run on their agents' hosts, so that no partition separates them.
     const clients = new Map(
-      federation.agents.map(({ host }) => [host, httpClient(federation.world, host)]),
+      federation.world.agents.map(({ host }) => [host, httpClient(federation.world, host)]),
     );
     this.#send = async (send) => clients.get(send.host)?.(send);
   }
@@ -198,7 +170,7 @@ class FederationRun {
   async run(): Promise<void> {
     const { world, sites } = this.#federation;
     const { clock } = world;
-    await clock.until(this.#federation.start(), START_LIMIT_MS);
+    await clock.until(this.#federation.world.startAll(), START_LIMIT_MS);
     await this.#waitUntilConnected("at the start:", START_LIMIT_MS);
     await clock.until(Promise.all(sites.map((site) => this.#writeName(site))));
     const before = { requests: this.#federation.keyRequests, sent: this.sent };
@@ -240,7 +212,7 @@ class FederationRun {
       const query = `${agent.name} queries ${queried.name}${level}`;
       if (response !== undefined) this.#check(response, query, queried.name);
       else if (isLate) this.#report(`${query}: no response in time`);
-      await this.#federation.sleep(random.between(50, 500));
+      await this.#federation.world.sleep(random.between(50, 500));
     }
   }
 
@@ -263,9 +235,9 @@ class FederationRun {
     const end = world.clock.now() + FAULTS_MS;
     const rolling = this.#restartServers(end);
     while (world.clock.now() < end && !this.#isStopped) {
-      await this.#federation.sleep(this.#random.between(500, 5000));
+      await this.#federation.world.sleep(this.#random.between(500, 5000));
       using _fault = this.#fault();
-      await this.#federation.sleep(this.#random.between(1000, 20_000));
+      await this.#federation.world.sleep(this.#random.between(1000, 20_000));
     }
     await rolling;
   }
@@ -306,11 +278,11 @@ class FederationRun {
       if (world.clock.now() >= end) return;
       const isKilled = random.chance(0.5);
       this.#log(`${server.name} is ${isKilled ? "killed" : "stopped"}`);
-      if (!isKilled) await Promise.race([server.leave(), this.#federation.sleep(10_000)]);
+      if (!isKilled) await Promise.race([server.leave(), this.#federation.world.sleep(10_000)]);
       server.crash();
-      await this.#federation.sleep(random.between(500, 3000));
+      await this.#federation.world.sleep(random.between(500, 3000));
       await server.start();
-      await this.#federation.sleep(random.between(1000, 4000));
+      await this.#federation.world.sleep(random.between(1000, 4000));
     }
   }
 
@@ -319,8 +291,8 @@ class FederationRun {
   }
 
   async #waitUntilConnected(when: string, limitMs: number): Promise<void> {
-    const { world, sites, agents } = this.#federation;
-    const { clock } = world;
+    const { world, sites } = this.#federation;
+    const { clock, agents } = world;
     const end = clock.now() + limitMs;
     const findProblem = async (): Promise<string | undefined> => {
       for (const agent of agents) {

@@ -10,12 +10,12 @@
  */
 import { createAgentAuthority, createAgentCertificate } from "../../../src/mesh/ca/index.ts";
 import type { Clock } from "../../../src/platform/index.ts";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
 import type { ServerRules } from "../../../src/server/index.ts";
 import { pemOf, signJwt } from "../../../src/server/login/testkit.ts";
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/agent/auto-config/index.ts";
@@ -88,20 +88,16 @@ export class LongRunAgents implements AsyncDisposable {
   readonly world;
   /** The running agents, by name. */
   readonly all = new Map<string, SimAgent>();
-  readonly #seed: string;
-  readonly #rules: Partial<ServerRules>;
   readonly #authority;
   /**
    * The HTTP clients: one for the blocking queries to each agent, and one for all other requests. A
    * client keeps only one connection to each agent.
    */
   readonly #clients = new Map<string, SendHttp>();
-  #hostCount = 0;
 
   constructor(seed: string, rules: Partial<ServerRules>) {
-    this.#seed = seed;
-    this.#rules = rules;
-    this.world = simPlatform({ seed });
+    const stretch = { clockOf: steppingClock, raftMultiplier: RAFT_MULTIPLIER };
+    this.world = faultWorld(seed, { hcl: COMMON, stretch, rulesOf: () => rules });
     this.#authority = createAgentAuthority(this.world, { days: 1825 });
   }
 
@@ -124,14 +120,7 @@ export class LongRunAgents implements AsyncDisposable {
     const { world } = this;
     const isServer = /^[st]/.test(name);
     const ports = `ports { dns = -1 grpc_tls = ${name === "s1" ? 8503 : -1} }`;
-    const settings = `${COMMON} ${ports} ${SETTINGS[name.charAt(0)]}`;
-    const stretch = { clockOf: steppingClock, raftMultiplier: RAFT_MULTIPLIER };
-    const options = { name, isServer, seed: this.#seed, world, clockRate: 1, settings, stretch };
-    this.#hostCount += 1;
-    const agent = new SimAgent(
-      { ...options, rulesOf: () => this.#rules, onEvent: () => {} },
-      `10.0.0.${this.#hostCount}`,
-    );
+    const agent = world.add(name, { isServer, hcl: `${ports} ${SETTINGS[name.charAt(0)]}` });
     if (!name.startsWith("t")) agent.peers = ["10.0.0.1"];
     this.all.set(name, agent);
     await writeFile(agent, "ca.pem", this.#authority.certificate);
@@ -147,6 +136,7 @@ export class LongRunAgents implements AsyncDisposable {
     const agent = this.get(name);
     this.all.delete(name);
     await agent.leave();
+    this.world.forget(agent);
   }
 
   /** Replaces the certificate files of a server, as its operator does. */
@@ -187,14 +177,11 @@ export class LongRunAgents implements AsyncDisposable {
 
   /** Resolves at the next step, when the agents have caught up with their timers. */
   nextStep(): Promise<void> {
-    const { clock } = this.world;
-    const delayMs = STEP_MS - (clock.now() % STEP_MS) + SPREAD_MS + 10;
-    return new Promise((resolve) => clock.after(delayMs, resolve));
+    return this.world.sleep(STEP_MS - (this.world.clock.now() % STEP_MS) + SPREAD_MS + 10);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const agent of this.all.values()) agent.crash();
-    await this.world.clock.settle();
+    await this.world.end();
   }
 }
 

@@ -40,10 +40,10 @@ import {
 } from "../../../src/server/start/peering-context.ts";
 import { configEntryCommand, Store, type ApplyResult } from "../../../src/server/state/index.ts";
 import { loadTls, TlsConfigurator } from "../../../src/tls/index.ts";
-import { StoreInvariants } from "../checkers/store-invariants.ts";
-import { httpClient } from "../harness/http-client.ts";
+import { StoreInvariants } from "../../../src/agent/simulation/store-invariants.testkit.ts";
 import { pick } from "../harness/pick.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/server/peering/index.ts";
 
@@ -83,23 +83,19 @@ const TIMEOUT_MS = 30_000;
 
 export async function startAgents(options: SiteOptions): Promise<Site> {
   const { name, hosts, seed, world, random, newStore } = options;
-  const stores = new Map<SimAgent, Store>();
-  const settings = `datacenter = "${name}" bootstrap_expect = ${hosts.length} retry_interval = "1s"
+  const hcl = `datacenter = "${name}" bootstrap_expect = ${hosts.length} retry_interval = "1s"
     ports { dns = -1 } performance { raft_multiplier = 1 } peering { enabled = true }`;
-  const agents = hosts.map((host, at) => {
-    const rulesOf = (agent: SimAgent) => {
-      const store = newStore();
-      stores.set(agent, store);
-      return { newStore: () => store };
-    };
-    const own = { name: `s${at}`, isServer: true, seed: `${seed} ${name}`, clockRate: 1 };
-    const agent = new SimAgent({ ...own, world, settings, rulesOf, onEvent: () => {} }, host);
-    agent.peers = hosts.filter((other) => other !== host);
-    return agent;
-  });
-  await Promise.all(agents.map((agent) => agent.start()));
   const clientHost = `${hosts[0]}00`;
-  const sendHttp = httpClient(world, clientHost);
+  const site = faultWorld(`${seed} ${name}`, {
+    beside: world,
+    callerHost: clientHost,
+    hcl,
+    rulesOf: () => ({ newStore }),
+  });
+  const agents = hosts.map((host, at) =>
+    site.add(`s${at}`, { host, peers: hosts.filter((other) => other !== host) }),
+  );
+  await site.startAll();
   /** Sends and returns bytes, as Latin-1. Without chunks, the body is the rest of the response. */
   const exchangeSnapshot = async (method: string, body: string): Promise<string | undefined> => {
     const { signal } = new AbortController();
@@ -118,16 +114,11 @@ export async function startAgents(options: SiteOptions): Promise<Site> {
   const leader = (): SimAgent | undefined => agents.find(({ isLeader }) => isLeader);
   return {
     get store() {
-      const agent = leader();
-      return agent && stores.get(agent);
+      return leader()?.store;
     },
     send: async (method, path, body = {}) => {
-      const request = { method, path: `/v1/${path}`, body: JSON.stringify(body) };
-      const response = await sendHttp({
-        ...request,
-        host: pick(random, hosts),
-        timeoutMs: TIMEOUT_MS,
-      });
+      const call = { body: JSON.stringify(body), timeoutMs: TIMEOUT_MS };
+      const response = await site.http(pick(random, agents), `${method} /v1/${path}`, call);
       return response?.status === 200 ? response.body : undefined;
     },
     changeLeader: async () => {

@@ -12,7 +12,7 @@
  */
 import { headerOf, type WireResponse } from "../../../src/http/testkit.ts";
 import type { ServiceNode } from "../../../src/model/index.ts";
-import { SimRandom, simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
+import { SimRandom } from "../../../src/platform/sim/index.ts";
 import type { ServerRules } from "../../../src/server/index.ts";
 import { SERVER_RULES } from "../../../src/server/server-rules.ts";
 import { Violation } from "../checkers/invariants.ts";
@@ -28,7 +28,8 @@ import {
 } from "../features/watched-service.ts";
 import { httpClient } from "../harness/http-client.ts";
 import { pick } from "../harness/pick.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import { type FaultWorld, faultWorld } from "../harness/fault-world.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 /** The settings of all agents. Most of them omit background work, which makes a run cheaper. */
 const SETTINGS = `primary_datacenter = "dc1" ports { dns = -1 } connect { enabled = false }
@@ -131,8 +132,7 @@ export async function runRemoteWatchers(
 }
 
 class RemoteWatchersRun {
-  readonly #seed: string;
-  readonly #world: SimPlatform;
+  readonly #world: FaultWorld;
   readonly #random: SimRandom;
   readonly #owner: Site;
   readonly #others: readonly Site[];
@@ -143,8 +143,7 @@ class RemoteWatchersRun {
   #isStopped = false;
 
   constructor(seed: string, datacenterCount: number) {
-    this.#seed = seed;
-    const world = (this.#world = simPlatform({ seed }));
+    const world = (this.#world = faultWorld(seed, { hcl: SETTINGS }));
     const random = (this.#random = new SimRandom(seed));
 
     // A secondary datacenter learns of the end of a permission by replication.
@@ -162,18 +161,14 @@ class RemoteWatchersRun {
       get leader() {
         return owner.agents.find(({ isLeader }) => isLeader);
       },
-      sleep: (durationMs: number) => this.#sleep(durationMs),
+      sleep: world.sleep,
     };
     this.#service = new WatchedService(datacenter, random.fork("service"));
   }
 
-  get #agents(): readonly SimAgent[] {
-    return [this.#owner, ...this.#others].flatMap(({ agents }) => agents);
-  }
-
   async run(): Promise<void> {
     const { clock } = this.#world;
-    await clock.until(Promise.all(this.#agents.map((agent) => agent.start())), START_MAX_MS);
+    await clock.until(this.#world.startAll(), START_MAX_MS);
     await clock.until(this.#service.prepare(), START_MAX_MS);
 
     // One server has enough watchers that they share its subscriptions and calls.
@@ -194,8 +189,7 @@ class RemoteWatchersRun {
 
   async end(violation: string | undefined): Promise<RemoteWatchersResult> {
     this.#isStopped = true;
-    for (const agent of this.#agents) agent.crash();
-    await this.#world.clock.settle();
+    await this.#world.end();
     const counts = { ...this.#counts, ...this.#service.counts };
     return { violation, timeline: this.#timeline, counts };
   }
@@ -212,19 +206,12 @@ class RemoteWatchersRun {
 
     const agents = Array.from({ length: serverCount + clientCount }, (_, at) => {
       const isServer = at < serverCount;
-      const options = {
-        name: `${isServer ? "s" : "c"}${at + 1}-${name}`,
-        isServer,
-        seed: this.#seed,
-        world: this.#world,
-        clockRate: 1,
-        settings: `${SETTINGS} datacenter = "${name}" ${isServer ? ofServers : ""}`,
+      return this.#world.add(`${isServer ? "s" : "c"}${at + 1}-${name}`, {
+        host: hostOf(at),
+        hcl: `datacenter = "${name}" ${isServer ? ofServers : ""}`,
+        peers: at === 0 ? [] : [hostOf(0)],
         rulesOf: () => ({ newStore }),
-        onEvent: () => {},
-      };
-      const agent = new SimAgent(options, hostOf(at));
-      agent.peers = at === 0 ? [] : [hostOf(0)];
-      return agent;
+      });
     });
     return { name, agents };
   }
@@ -244,14 +231,16 @@ class RemoteWatchersRun {
   }
 
   #hostsOutside(site: Site): readonly string[] {
-    return this.#agents.filter((agent) => !site.agents.includes(agent)).map(({ host }) => host);
+    return this.#world.agents
+      .filter((agent) => !site.agents.includes(agent))
+      .map(({ host }) => host);
   }
 
   async #injectFaults(untilMs: number): Promise<void> {
     const random = this.#random.fork("faults");
     const { clock, network } = this.#world;
     for (;;) {
-      await this.#sleep(random.between(2000, 8000));
+      await this.#world.sleep(random.between(2000, 8000));
       if (clock.now() >= untilMs) return;
       const site = random.chance(0.5) ? this.#owner : pick(random, this.#others);
 
@@ -262,7 +251,7 @@ class RemoteWatchersRun {
         );
         this.#log(`${server.name} crashes`);
         server.crash();
-        await this.#sleep(random.between(100, 3000));
+        await this.#world.sleep(random.between(100, 3000));
         await server.start();
         continue;
       }
@@ -272,7 +261,7 @@ class RemoteWatchersRun {
       this.#log(`${site.name} ${isOneWay ? "cannot send" : "is cut off"} for ${durationMs} ms`);
       this.#counts.cuts += 1;
       using _cut = isOneWay ? network.links.cut(...hosts) : network.links.partition(...hosts);
-      await this.#sleep(durationMs);
+      await this.#world.sleep(durationMs);
     }
   }
 
@@ -294,7 +283,7 @@ class RemoteWatchersRun {
     let index = 0;
     while (!this.#isStopped) {
       // A slow watcher misses versions. One that has restarted asks for any version of a feed.
-      if (random.chance(0.2)) await this.#sleep(3000 * random.float());
+      if (random.chance(0.2)) await this.#world.sleep(3000 * random.float());
       if (random.chance(0.1)) index = random.between(0, 1);
       const call = callOf(agent, token, { path: `${watcher.path}&index=${index}` });
       const sentAtMs = this.#world.clock.now();
@@ -305,7 +294,7 @@ class RemoteWatchersRun {
         this.#check(watcher, response.body, index, sentAtMs);
       }
       if (response?.status === 200 || response?.status === 403) watcher.last = response;
-      if (response?.status !== 200) await this.#sleep(RETRY_MS);
+      if (response?.status !== 200) await this.#world.sleep(RETRY_MS);
     }
   }
 
@@ -349,7 +338,7 @@ class RemoteWatchersRun {
           permissions = readPermissions();
           await this.#service.changePort();
         }
-        await this.#sleep(RETRY_MS);
+        await this.#world.sleep(RETRY_MS);
       }
     }
   }
@@ -359,10 +348,6 @@ class RemoteWatchersRun {
     const who = token === ROOT ? "the management token" : "the reader";
     this.#violation = new Violation(`${who} at ${agent.name} ${problem} (${path})`);
     this.#log("a check fails");
-  }
-
-  #sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => this.#world.clock.after(durationMs, resolve));
   }
 
   #log(event: string): void {

@@ -3,10 +3,10 @@
  * their HTTP API. Nothing here reads the state inside an agent.
  */
 import type { WireResponse } from "../../../src/http/testkit.ts";
-import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";
+import type { SimPlatform } from "../../../src/platform/sim/index.ts";
 import { Violation } from "../checkers/invariants.ts";
-import { httpClient, type SendHttp } from "../harness/http-client.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import { type FaultWorld, faultWorld } from "../harness/fault-world.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export type MachineRole = "voter" | "read replica" | "client";
 /**
@@ -43,7 +43,7 @@ const POLL_MS = 400;
 const WAIT_LIMIT_MS = 180_000;
 
 export class OperatedCluster {
-  readonly world: SimPlatform;
+  readonly world: FaultWorld;
   /** The machines that the operator still has, whether their agents run or not. */
   readonly machines = new Set<OperatedMachine>();
   /** The steps of the operator, each with its time. */
@@ -53,17 +53,12 @@ export class OperatedCluster {
   readonly #agents = new Map<OperatedMachine, SimAgent>();
   /** The partitions that silence the machines without power, by address. */
   readonly #powerCuts = new Map<string, Disposable>();
-  readonly #send: SendHttp;
   readonly #startedAtMs: number;
   readonly #counts = { names: 0, hosts: 0, starts: 0 };
 
   constructor(options: OperatedClusterOptions) {
     this.#options = options;
-    this.world = simPlatform({ seed: options.seed });
-    this.world.network.links.everywhere({
-      latency: { kind: "uniform", minMs: 0.1, maxMs: options.latencyMs },
-    });
-    this.#send = httpClient(this.world, "10.0.9.1");
+    this.world = faultWorld(options.seed, { latencyMs: options.latencyMs, hcl: options.settings });
     this.#startedAtMs = this.world.clock.now();
   }
 
@@ -106,30 +101,24 @@ export class OperatedCluster {
     this.#powerCuts.get(host)?.[Symbol.dispose]();
     this.#powerCuts.delete(host);
 
-    const agent = new SimAgent(
-      {
-        name,
-        isServer: role !== "client",
-        seed: `${this.#options.seed} ${(this.#counts.starts += 1)}`,
-        world: this.world,
-        machine: platform,
-        clockRate: 1,
-        settings: `${this.#options.settings} ${roleSettings}`,
-        rulesOf: () => ({}),
-        onEvent: (_, event) => {
-          if (event === "is leader") this.elections += 1;
-          this.note(`  (${name} ${event})`);
-        },
-      },
+    const agent = this.world.add(name, {
       host,
-    );
+      isServer: role !== "client",
+      seed: `${this.#options.seed} ${(this.#counts.starts += 1)}`,
+      ...(platform && { platform }),
+      hcl: roleSettings,
+      onEvent: (_, event) => {
+        if (event === "is leader") this.elections += 1;
+        this.note(`  (${name} ${event})`);
+      },
+    });
     agent.peers = [...this.machines].filter((other) => other !== machine).map((one) => one.host);
     agent.log = (level, message, fields) => {
       if (!this.#options.keepsLogs || this.#agents.get(machine) !== agent) return;
       this.note(`    ${name} [${level}] ${message} ${JSON.stringify(fields) ?? ""}`);
     };
 
-    machine.platform = agent.machine;
+    machine.platform = agent.platform;
     this.#agents.set(machine, agent);
     await agent.start();
   }
@@ -153,13 +142,12 @@ export class OperatedCluster {
    * @returns the status 0 if there is no response
    */
   async call(
-    { host }: OperatedMachine,
+    machine: OperatedMachine,
     request: string,
     body = "",
   ): Promise<Pick<WireResponse, "status" | "body">> {
-    const [method = "", path = ""] = request.split(" ");
-    const call = { host, method, path, timeoutMs: REQUEST_TIMEOUT_MS, ...(body && { body }) };
-    return (await this.#send(call)) ?? { status: 0, body: "no response" };
+    const call = { timeoutMs: REQUEST_TIMEOUT_MS, ...(body && { body }) };
+    return (await this.world.http(machine, request, call)) ?? { status: 0, body: "no response" };
   }
 
   /** Returns the JSON of a response; undefined if the request has failed. */
@@ -189,7 +177,7 @@ export class OperatedCluster {
   }
 
   sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => this.world.clock.after(durationMs, resolve));
+    return this.world.sleep(durationMs);
   }
 
   note(text: string): void {
@@ -197,8 +185,7 @@ export class OperatedCluster {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const agent of this.#agents.values()) agent.crash();
     this.#agents.clear();
-    await this.world.clock.settle();
+    await this.world.end();
   }
 }

@@ -16,7 +16,7 @@ async function startCaller(cluster: OrdersCluster, flags: readonly string[]) {
   for (const _ of [1, 2]) cluster.start({ flags: ["-drain=5s", "-stop-timeout=60s", ...flags] });
   await cluster.clock.run(5000);
 
-  const { host, machine } = cluster.clients[2]!;
+  const { host, platform: machine } = cluster.clients[2]!;
   const platform = { ...machine, clock: cluster.clock, network: cluster.world.network.at(host) };
   const address = `-http-addr=${host}:8500`;
   const forward = await startForward(platform, address, "-token-file=/token", "orders:9191");

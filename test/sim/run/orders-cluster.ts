@@ -1,11 +1,10 @@
 /** Complete agents with ACLs that deny, and an `orders` service under `rollcall run`. */
 import type { CheckServiceNode } from "@rollcall/client";
 import { SimWrapper, type WrapperOptions } from "../../../src/cli/run/testkit.ts";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { revisionOf, rolloutOf, RUN_META } from "../../../src/status/index.ts";
 import { STRETCH } from "../features/notified-cluster.ts";
-import { httpClient } from "../harness/http-client.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import { type SimAgent, namesOf } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 export const PREFIX = "config/orders/";
 const TIMINGS = ["-drain=1s", "-settle=2s", "-timeout=3s", "-stop-timeout=3s"];
@@ -28,37 +27,31 @@ export async function startOrdersCluster({
   clientCount = 1,
   quotaBytes = 0,
 } = {}) {
-  const world = simPlatform({ seed });
+  const world = faultWorld(seed, { latencyMs: 1, stretch: STRETCH });
   const { clock } = world;
-  world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 1 } });
 
-  const hosts = Array.from({ length: serverCount + clientCount }, (_, at) => `10.0.0.${at + 1}`);
-  const agents = hosts.map((host, at) => {
-    const isServer = at < serverCount;
-    const name = isServer ? `s${at + 1}` : `c${at + 1 - serverCount}`;
-    const settings = `${isServer ? `bootstrap_expect = ${serverCount}` : ""}
+  const hosts = Array.from({ length: serverCount }, (_, at) => `10.0.0.${at + 1}`);
+  const names = `${namesOf("s", serverCount)} ${namesOf("c", clientCount)}`.trim().split(" ");
+  const agents = names.map((name, at) => {
+    const hcl = `${at < serverCount ? `bootstrap_expect = ${serverCount}` : ""}
       ports { serf_wan = -1 dns = -1 } retry_interval = "1s" disable_coordinates = true
       connect { enabled = false } limits { storage_max_bytes = ${quotaBytes} }
       acl {
         enabled = true default_policy = "deny" token_ttl = "2s"
         tokens { initial_management = "${ROOT}" agent = "${ROOT}" }
       }`;
-    const options = { name, isServer, seed, world, clockRate: 1, settings, stretch: STRETCH };
-    const agent = new SimAgent({ ...options, rulesOf: () => ({}), onEvent: () => {} }, host);
-    agent.peers = hosts.slice(0, serverCount).filter((other) => other !== host);
-    return agent;
+    return world.add(name, { hcl, peers: hosts.toSpliced(at, 1) });
   });
   const [servers, clients] = [agents.slice(0, serverCount), agents.slice(serverCount)];
-  await clock.until(Promise.all(agents.map((agent) => agent.start())));
+  await clock.until(world.startAll());
 
-  const send = httpClient(world, "10.0.9.1");
   /** Tries a request at each server in turn, until one answers it. Returns the response's body. */
   async function request(method: string, path: string, given: object | string = "", to = servers) {
     const headers = { Connection: "keep-alive", "X-Consul-Token": ROOT };
     const body = typeof given === "string" ? given : JSON.stringify(given);
-    for (const { host } of Array.from({ length: 60 }, () => to).flat()) {
-      const call = { host, method, path: `/v1/${path}`, headers, body, timeoutMs: 10_000 };
-      const response = await clock.until(send(call));
+    for (const agent of Array.from({ length: 60 }, () => to).flat()) {
+      const call = { headers, body, timeoutMs: 10_000 };
+      const response = await clock.until(world.http(agent, `${method} /v1/${path}`, call));
       if (response?.status === 200 || response?.status === 404) {
         return Buffer.from(response.body, "latin1").toString("utf8");
       }
@@ -103,7 +96,7 @@ export async function startOrdersCluster({
 
     /** Starts an instance on the next client agent, and on the next port from 8001. */
     start({ flags = [`-config=${PREFIX}`], ...rest }: Partial<WrapperOptions> = {}): SimWrapper {
-      const { machine, host } = clients[wrappers.length % clients.length] as SimAgent;
+      const { platform: machine, host } = clients[wrappers.length % clients.length] as SimAgent;
       const all = ["-token-file=/token", "-address=", ...TIMINGS, ...flags];
       const port = 8001 + wrappers.length;
       const wrapper = new SimWrapper({ machine, host, port, ...rest, flags: all });
@@ -155,8 +148,7 @@ export async function startOrdersCluster({
 
     async [Symbol.asyncDispose]() {
       for (const wrapper of wrappers) wrapper.kill();
-      for (const agent of agents) agent.crash();
-      await clock.settle();
+      await world.end();
     },
   };
 }

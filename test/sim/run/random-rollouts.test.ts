@@ -8,8 +8,8 @@ import { expect } from "vitest";
 import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
 import { every } from "../../../src/platform/index.ts";
 import { testSeeds } from "../harness/seed-tests.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const STEP_COUNT = 8;
 /** Longer than any turn. */

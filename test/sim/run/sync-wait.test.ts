@@ -10,7 +10,7 @@ import "../../../src/cli/kv/sync/sync.ts";
 test("kv sync -wait follows a rollout through a lost quorum and an election", async () => {
   await using cluster = await startOrdersCluster({ serverCount: 3 });
   const { clock, servers, clients } = cluster;
-  const { machine, host } = clients[0]!;
+  const { platform: machine, host } = clients[0]!;
   const wrappers = [cluster.start(), cluster.start()];
   await clock.run(15_000);
   await clock.until(machine.disk.makeDirectory("/repo"));

@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { SizedCache } from "../../../src/platform/index.ts";
 import { takeHeapCensus } from "../checkers/heap-census.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startSteeredCluster, type SteeredCluster } from "./steered-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const NAMES_PER_ROUND = 120;
 /** Two rounds then fill the ring of 512 recent events. */

@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { pause } from "../../../src/platform/index.ts";
 import { kvs } from "../../../src/server/endpoints/testkit.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { changeIn, startSteeredCluster, type SteeredCluster } from "./steered-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const LIMIT_MS = 15_000;
 /** A session ends after twice its TTL. */

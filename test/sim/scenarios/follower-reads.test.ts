@@ -10,7 +10,7 @@ import { runReads } from "../cluster/cluster-run.ts";
 import { Datacenter } from "../datacenter/datacenter.ts";
 import { drawDatacenterSwarm } from "../datacenter/datacenter-swarm.ts";
 import { httpClient } from "../harness/http-client.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const SLOW = { tags: "ci" };
 const LATENCY_MS = 0.5;

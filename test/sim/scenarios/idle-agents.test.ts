@@ -6,8 +6,8 @@
  */
 import { expect, test, vi } from "vitest";
 import { HostClock } from "../../../src/platform/sim/process-platform.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startDefaultCluster } from "./default-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const DURATION_S = 60;
 

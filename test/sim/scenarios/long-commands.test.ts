@@ -46,7 +46,7 @@ test(
     const endsAtMs = clock.now() + 8000;
     for (const { store } of agents) slowDown(store as Store, () => clock.now() > endsAtMs);
 
-    const http = httpClient(leader.machine, "10.0.9.2");
+    const http = httpClient(leader.platform, "10.0.9.2");
     const deleting = http({
       host: leader.host,
       method: "DELETE",

@@ -2,8 +2,8 @@
 // `--damaged-datacenters` combine such losses with other faults.
 import { expect, test } from "vitest";
 import { followAdvice } from "../datacenter/datacenter-operator.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startDefaultCluster } from "./default-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 test("a server returns as a voter after the loss of any path", { tags: "nightly" }, async () => {
   await using cluster = await startDefaultCluster("lost paths");

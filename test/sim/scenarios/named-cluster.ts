@@ -1,7 +1,5 @@
 /** A simulated cluster of complete agents, whose names give their roles. */
-import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { httpClient } from "../harness/http-client.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 export const REPLICA = "read_replica = true";
 /**
@@ -23,37 +21,22 @@ interface AutopilotState {
  * @param names of the agents: `s…` for a voter, `r…` for a read replica, `c…` for a client
  */
 export function createCluster(names: string, serverSettings: string) {
-  const world = simPlatform({ seed: names });
-  const { clock } = world;
-  world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 1 } });
   const common = `ports { serf_wan = -1 dns = -1 } disable_coordinates = true retry_interval = "1s"
     performance { raft_multiplier = 1 leave_drain_time = "1s" }`;
-  const agents = names.split(" ").map((name, place) => {
-    const isServer = !name.startsWith("c");
-    const settings = `${common} ${isServer ? serverSettings : ""}`;
-    const options = { name, isServer, seed: names, world, clockRate: 1, settings };
-    const host = `10.0.0.${place + 1}`;
-    const agent = new SimAgent({ ...options, rulesOf: () => ({}), onEvent: () => {} }, host);
-    agent.peers = ["10.0.0.1", "10.0.0.2"];
-    if (name.startsWith("r")) agent.moreSettings = REPLICA;
-    return agent;
-  });
-  const agent = (name: string): SimAgent => agents.find((one) => one.name === name) as SimAgent;
-  const send = httpClient(world, "10.0.9.1");
-  const call = (name: string, request: string, body = "") => {
-    const [method = "", path = ""] = request.split(" ");
-    const { host } = agent(name);
-    return clock.until(send({ host, method, path, timeoutMs: 20_000, ...(body && { body }) }));
-  };
+  const world = faultWorld(names, { latencyMs: 1, hcl: common, peers: ["10.0.0.1", "10.0.0.2"] });
+  const { clock, agents, agent } = world;
+  for (const name of names.split(" ")) {
+    const added = world.add(name, { hcl: name.startsWith("c") ? "" : serverSettings });
+    if (name.startsWith("r")) added.moreSettings = REPLICA;
+  }
+  const call = (name: string, request: string, body = "") =>
+    clock.until(world.http(agent(name), request, { timeoutMs: 20_000, ...(body && { body }) }));
   const state = async (): Promise<AutopilotState> =>
     JSON.parse(
       (await call("s1", "GET /v1/operator/autopilot/state"))?.body ?? "",
     ) as AutopilotState;
   return {
-    clock,
-    network: world.network,
-    links: world.network.links,
-    agent,
+    ...world,
     call,
     state,
     leader: () => agents.find(({ isLeader }) => isLeader)?.name ?? "",
@@ -64,12 +47,8 @@ export function createCluster(names: string, serverSettings: string) {
         .toSorted()
         .join(" "),
     async start(some = names, runMs = SETTLE_MS) {
-      await clock.until(Promise.all(some.split(" ").map((name) => agent(name).start())));
+      await clock.until(world.startAll(some.split(" ").map(agent)));
       await clock.run(runMs);
-    },
-    async [Symbol.asyncDispose]() {
-      for (const one of agents) one.crash();
-      await clock.settle();
     },
   };
 }

@@ -10,7 +10,7 @@ import { SimRandom } from "../../../src/platform/sim/index.ts";
 import { Datacenter } from "../datacenter/datacenter.ts";
 import { drawDatacenterSwarm } from "../datacenter/datacenter-swarm.ts";
 import { httpClient } from "../harness/http-client.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 async function startDatacenter(seed: string) {
   const swarm = {

@@ -1,7 +1,7 @@
 // What a server answers while it is damaged, stalled or cut off, also to queries that began before.
 import { expect, test } from "vitest";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { changeIn, startSteeredCluster, type SteeredCluster } from "./steered-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const SLOW = { tags: "ci" };
 const ROOT = "11111111-1111-1111-1111-111111111111";

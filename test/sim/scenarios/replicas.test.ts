@@ -16,7 +16,7 @@ import type { ServerRules } from "../../../src/server/index.ts";
 import { Datacenter } from "../datacenter/datacenter.ts";
 import { drawDatacenterSwarm } from "../datacenter/datacenter-swarm.ts";
 import { httpClient } from "../harness/http-client.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const ACLS = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${ROOT}", agent = "${ROOT}" } }`;

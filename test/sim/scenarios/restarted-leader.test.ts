@@ -1,8 +1,8 @@
 // A supervisor restarts a crashed leader at once. All agents have the default timeouts, with which
 // an election after a crash takes more than five seconds.
 import { expect, test } from "vitest";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startDefaultCluster } from "./default-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 type Cluster = Awaited<ReturnType<typeof startDefaultCluster>>;
 

@@ -14,7 +14,7 @@ import { Datacenter } from "../datacenter/datacenter.ts";
 import { httpClient } from "../harness/http-client.ts";
 import { Invariants } from "../checkers/invariants.ts";
 import { History } from "../checkers/registers.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const REPAIR_FILE = /\/(damage\.json|lost\.json|damaged\/)/;
 

@@ -5,8 +5,8 @@
  */
 import { expect, test } from "vitest";
 import { every } from "../../../src/platform/index.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
 import { startDefaultCluster } from "./default-cluster.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 type Cluster = Awaited<ReturnType<typeof startDefaultCluster>>;
 
@@ -41,7 +41,7 @@ test.each([100, 300])(
 test("a leader that lacks processor time says so in its condition, and keeps the lead", async () => {
   await using cluster = await startDefaultCluster("starved");
   const { clock, leader, call } = cluster;
-  const { host } = leader.machine;
+  const { host } = leader.platform;
   /** Runs with these shares of the time, and returns the reason of the condition. */
   const runWith = async (busyRatio: number, cpuRatio: number, durationMs: number) => {
     const [startedAt, busyMs, cpuMs] = [clock.now(), host.loopBusyMs(), host.cpuMs()];

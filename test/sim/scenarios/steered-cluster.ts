@@ -5,11 +5,10 @@
 import { vi } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";
 import { headerOf } from "../../../src/http/testkit.ts";
-import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { ServerList } from "../../../src/rpc/index.ts";
 import type { ServerRules } from "../../../src/server/index.ts";
-import { httpClient } from "../harness/http-client.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
+import { faultWorld } from "../harness/fault-world.ts";
 
 type Role = "leader" | "follower" | "replica";
 
@@ -40,27 +39,22 @@ export function changeIn(text: string): number {
 
 export async function startSteeredCluster(options: SteeredClusterOptions) {
   const { used: role, clientCount, settings = "", token = "", rules = {} } = options;
-  const seed = "steered";
-  const world = simPlatform({ seed });
+  const world = faultWorld("steered", {
+    latencyMs: 1,
+    callerHost: PROGRAM_HOST,
+    hcl: `${COMMON} ${settings}`,
+    peers: ["10.0.0.1", "10.0.0.2"],
+    rulesOf: () => rules,
+  });
   const { clock, network } = world;
-  network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 1 } });
-  const agents: SimAgent[] = [];
-  const add = (name: string, own: string): SimAgent => {
-    const identity = { name, isServer: own !== "", settings: `${COMMON} ${settings} ${own}` };
-    const hooks = { rulesOf: () => rules, onEvent: () => {} };
-    const host = `10.0.0.${agents.length + 1}`;
-    const agent = new SimAgent({ ...identity, ...hooks, seed, world, clockRate: 1 }, host);
-    agent.peers = ["10.0.0.1", "10.0.0.2"];
-    agents.push(agent);
-    return agent;
-  };
+  const add = (name: string, hcl: string): SimAgent => world.add(name, { hcl });
   const start = async (some: readonly SimAgent[], runMs: number): Promise<void> => {
-    await clock.until(Promise.all(some.map((agent) => agent.start())));
+    await clock.until(world.startAll(some));
     await clock.run(runMs);
   };
   const voters = ["s1", "s2", "s3"].map((name) => add(name, SERVER));
   const replica = role === "replica" ? add("r1", `${SERVER} read_replica = true`) : undefined;
-  const servers = [...agents];
+  const servers = [...world.agents];
   await start(servers, 6000);
   const leader = voters.find(({ isLeader }) => isLeader) as SimAgent;
   const [follower, healthy] = voters.filter((one) => one !== leader) as [SimAgent, SimAgent];
@@ -78,17 +72,15 @@ export async function startSteeredCluster(options: SteeredClusterOptions) {
     }
   }
 
-  const http = httpClient(world, PROGRAM_HOST);
   /**
    * Sends an HTTP request to an agent.
    *
    * @param request such as `GET /v1/kv/a`
    */
-  const send = async ({ host }: SimAgent, request: string, body = "", more = {}) => {
-    const [method = "", path = ""] = request.split(" ");
+  const send = async (to: SimAgent, request: string, body = "", more = {}) => {
     const headers = { "X-Consul-Token": token, Connection: "keep-alive", ...more };
-    const call = { host, method, path, headers, timeoutMs: 400_000, ...(body && { body }) };
-    const response = await http(call);
+    const call = { headers, timeoutMs: 400_000, ...(body && { body }) };
+    const response = await world.http(to, request, call);
     const header = (name: string): string => (response && headerOf(response, name)) ?? "";
     return { status: response?.status ?? 0, body: response?.body ?? "", header };
   };
@@ -121,8 +113,7 @@ export async function startSteeredCluster(options: SteeredClusterOptions) {
   await clock.until(change());
   await clock.run(200);
   return {
-    clock,
-    links: network.links,
+    ...world,
     servers,
     clients,
     leader,
@@ -132,10 +123,6 @@ export async function startSteeredCluster(options: SteeredClusterOptions) {
     call: (...call: Parameters<typeof send>) => clock.until(send(...call)),
     change,
     resolve,
-    async [Symbol.asyncDispose]() {
-      for (const agent of agents) agent.crash();
-      await clock.settle();
-    },
   };
 }
 

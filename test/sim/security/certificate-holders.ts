@@ -19,7 +19,7 @@ import {
 } from "../../../src/rpc/wire/index.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const RPC_PORT = 8300;
 const PAUSE_MS = 4000;

@@ -13,12 +13,13 @@
  */
 import { createAgentAuthority, createAgentCertificate } from "../../../src/mesh/ca/index.ts";
 import { parseTime, wallMsOf } from "../../../src/encoding/go/index.ts";
-import { simPlatform, SimRandom, type SimPlatform } from "../../../src/platform/sim/index.ts";
+import { SimRandom } from "../../../src/platform/sim/index.ts";
 import { CertificateHolders, type AgentAuthority, type Holder } from "./certificate-holders.ts";
-import { httpClient, type HttpCall, type SendHttp } from "../harness/http-client.ts";
+import { httpClient } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import { type FaultWorld, faultWorld } from "../harness/fault-world.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/agent/auto-config/index.ts";
@@ -103,12 +104,10 @@ export async function runCertificates({
 }
 
 class CertificatesRun {
-  readonly #world: SimPlatform;
+  readonly #world: FaultWorld;
   readonly #random: SimRandom;
   readonly #agents: readonly SimAgent[];
-  readonly #servers: readonly SimAgent[];
   readonly #issued: readonly SimAgent[];
-  readonly #send: SendHttp;
   readonly #timeline: string[] = [];
   readonly #written: string[] = [];
   readonly #startedMs: number;
@@ -119,33 +118,19 @@ class CertificatesRun {
   #isStopped = false;
 
   constructor(seed: string) {
-    this.#world = simPlatform({ seed });
+    this.#world = faultWorld(seed, {
+      latencyMs: 20,
+      onEvent: (agent, event) => {
+        if (event === "is leader") this.#elections += 1;
+        // Like an init system: an agent does not start while its files are being replaced.
+        if (event === "exited") this.#world.clock.after(RESTART_MS, () => void agent.start());
+      },
+    });
     this.#startedMs = this.#world.clock.now();
     this.#random = new SimRandom(`${seed} certificates`);
-    this.#world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 20 } });
-    this.#send = httpClient(this.#world, "10.0.9.1");
     this.#authority = this.#newAuthority();
-    this.#agents = AGENTS.map(([name, kind], place) => {
-      const options = {
-        name,
-        isServer: kind === "server",
-        seed,
-        world: this.#world,
-        clockRate: 1,
-        settings: KINDS[kind],
-        rulesOf: () => ({}),
-        onEvent: (agent: SimAgent, event: string) => {
-          if (event === "is leader") this.#elections += 1;
-          // Like an init system: an agent does not start while its files are being replaced.
-          if (event === "exited") this.#world.clock.after(RESTART_MS, () => void agent.start());
-        },
-      };
-      return new SimAgent(options, `10.0.0.${place + 1}`);
-    });
-    for (const agent of this.#agents) {
-      agent.peers = this.#agents.filter(({ isServer }) => isServer).map(({ host }) => host);
-    }
-    this.#servers = this.#agents.filter(({ isServer }) => isServer);
+    this.#agents = AGENTS.map(([name, kind]) => this.#world.add(name, { hcl: KINDS[kind] }));
+    for (const agent of this.#agents) agent.peers = this.#world.servers.map(({ host }) => host);
     this.#issued = this.#agents.filter((_agent, place) => AGENTS[place]?.[1] === "issued");
   }
 
@@ -153,12 +138,12 @@ class CertificatesRun {
     const { clock } = this.#world;
     await this.#writeAuthorities(this.#authority);
     for (const agent of this.#agents) await this.#renewFiles(agent);
-    await clock.until(Promise.all(this.#agents.map((agent) => agent.start())), START_MS);
+    await clock.until(this.#world.startAll(), START_MS);
     await this.#waitUntilWorking("the start");
     this.#holders = new CertificateHolders({
       world: this.#world,
       random: this.#random.fork("holders"),
-      servers: this.#servers,
+      servers: this.#world.servers,
       holders: this.#createHolders(),
     });
     void this.#write(this.#random.fork("writer"));
@@ -177,8 +162,7 @@ class CertificatesRun {
     this.#isStopped = true;
     this.#holders?.stop();
     const simulatedMs = this.#world.clock.now() - this.#startedMs;
-    for (const agent of this.#agents) agent.crash();
-    await this.#world.clock.settle();
+    await this.#world.end();
     return {
       violation: violation && [violation, ...this.#timeline].join("\n"),
       simulatedMs,
@@ -193,7 +177,7 @@ class CertificatesRun {
     const random = this.#random;
     switch (kind) {
       case "expired server certificate": {
-        const server = pick(random, this.#servers);
+        const server = pick(random, this.#world.servers);
         await this.#renewFiles(server, 1 / 24);
         await clock.run(FILES_READ_MS);
         this.#pass(2 * HOUR_MS);
@@ -223,7 +207,7 @@ class CertificatesRun {
         this.#log(`the clock of ${client.name} stands still`);
         this.#pass(lateMs);
         network.links.jumpWall(client.host, -lateMs);
-        await this.#restart(this.#servers);
+        await this.#restart(this.#world.servers);
         await this.#waitUntilWorking(kind);
         network.links.jumpWall(client.host, lateMs);
         return;
@@ -245,7 +229,7 @@ class CertificatesRun {
         return;
       }
       case "restarts":
-        return this.#restart(random.chance(0.5) ? this.#servers : this.#agents);
+        return this.#restart(random.chance(0.5) ? this.#world.servers : this.#agents);
     }
   }
 
@@ -302,9 +286,12 @@ class CertificatesRun {
     const PrivateKeyBits = this.#rootCount % 2 === 0 ? 256 : 384;
     const Config = { PrivateKeyType: "ec", PrivateKeyBits };
     const body = JSON.stringify({ Provider: "consul", Config });
-    const path = "/v1/connect/ca/configuration";
-    const { host } = pick(this.#random, this.#servers);
-    const response = await this.#world.clock.until(this.#call({ host, method: "PUT", path, body }));
+    const sent = this.#call(
+      pick(this.#random, this.#world.servers),
+      "PUT /v1/connect/ca/configuration",
+      body,
+    );
+    const response = await this.#world.clock.until(sent);
     this.#log(`rotation of the root: ${response?.status} ${response?.body}`);
   }
 
@@ -352,7 +339,7 @@ class CertificatesRun {
 
   async #write(random: SimRandom): Promise<void> {
     for (let count = 1; !this.#isStopped; count += 1) {
-      await new Promise<void>((done) => this.#world.clock.after(1000 * random.float(), done));
+      await this.#world.sleep(1000 * random.float());
       const { host } = pick(random, this.#agents);
       const key = `w/${count}`;
       const send = httpClient(this.#world, "10.0.9.2");
@@ -363,8 +350,7 @@ class CertificatesRun {
 
   async #checkWrites(): Promise<void> {
     const written = [...this.#written];
-    const { host } = pick(this.#random, this.#agents);
-    const read = this.#call({ host, path: "/v1/kv/w/?keys&consistent" });
+    const read = this.#call(pick(this.#random, this.#agents), "GET /v1/kv/w/?keys&consistent");
     const response = await this.#world.clock.until(read);
     const keys = new Set(JSON.parse(response?.body ?? "[]") as readonly string[]);
     const lost = written.filter((key) => !keys.has(key));
@@ -394,21 +380,21 @@ class CertificatesRun {
   }
 
   async #faultOf(agent: SimAgent): Promise<string | undefined> {
-    const { name, host } = agent;
-    const read = await this.#call({ host, path: "/v1/kv/w/?keys&consistent" });
+    const { name } = agent;
+    const read = await this.#call(agent, "GET /v1/kv/w/?keys&consistent");
     if (read?.status !== 200 && read?.status !== 404) {
       return `${name}: ${read === undefined ? "no response" : read.body}`;
     }
     if (!this.#issued.includes(agent)) return undefined;
-    const self = await this.#call({ host, path: "/v1/agent/self" });
+    const self = await this.#call(agent, "GET /v1/agent/self");
     const expiry = /"expiry of [^"]*\/id\/c\d": ?"([^"]+)"/.exec(self?.body ?? "")?.[1] ?? "";
     const expires = parseTime(expiry);
     const isValid = expires !== undefined && wallMsOf(expires) > this.#world.clock.wallMs();
     return isValid ? undefined : `${name}: its certificate expired at ${expiry}`;
   }
 
-  #call(call: Omit<HttpCall, "timeoutMs">): ReturnType<SendHttp> {
-    return this.#send({ ...call, timeoutMs: TIMEOUT_MS });
+  #call(agent: SimAgent, request: string, body = "") {
+    return this.#world.http(agent, request, { timeoutMs: TIMEOUT_MS, ...(body && { body }) });
   }
 
   #log(text: string): void {

@@ -12,14 +12,14 @@
  * does not remove the gossip key.
  */
 import { gossipKey } from "../../../src/gossip/wire/index.ts";
-import { simPlatform, SimRandom, type SimPlatform } from "../../../src/platform/sim/index.ts";
+import { SimRandom } from "../../../src/platform/sim/index.ts";
 import { Store } from "../../../src/server/state/index.ts";
 import { HostileHost } from "./hostile-host.ts";
 import type { Target } from "./hostile-values.ts";
-import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
-import { SimAgent } from "../harness/simulated-agent.ts";
+import { type FaultWorld, faultWorld } from "../harness/fault-world.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 export type Position = "outside" | "inside";
 
@@ -114,11 +114,10 @@ interface Leadership {
 
 class HostileRun {
   readonly #position: Position;
-  readonly #world: SimPlatform;
+  readonly #world: FaultWorld;
   readonly #random: SimRandom;
   readonly #agents: readonly SimAgent[];
   readonly #targets: readonly Target[];
-  readonly #stores = new Map<string, Store>();
   readonly #startedMs: number;
   readonly #damages = new Set<Damage>();
   /** The keys and values whose writes were acknowledged. */
@@ -128,30 +127,27 @@ class HostileRun {
    * look complete.
    */
   readonly #leaderless = new Set<string>();
-  readonly #send: SendHttp;
   #leader: SimAgent | undefined;
   #elections = 0;
   #peer: HostileHost | undefined;
 
   constructor(seed: number, position: Position) {
     this.#position = position;
-    this.#world = simPlatform({ seed });
+    this.#world = faultWorld(seed, { latencyMs: 1, callerHost: "10.0.5.1", hcl: SETTINGS });
     this.#random = new SimRandom(`${seed} hostile`);
     this.#startedMs = this.#world.clock.now();
-    this.#world.network.links.everywhere({ latency: { kind: "uniform", minMs: 0.1, maxMs: 1 } });
     this.#targets = ["s1", "s2", "s3", "c1"].map((name, at) => ({
       name,
       host: `10.0.0.${at + 1}`,
       isServer: at < SERVER_COUNT,
       id: idOf(at + 1),
     }));
-    this.#agents = this.#targets.map((target) => this.#agent(target, seed));
-    this.#send = httpClient(this.#world, "10.0.5.1");
+    this.#agents = this.#targets.map((target) => this.#agent(target));
   }
 
   async run(): Promise<void> {
     const { clock } = this.#world;
-    await clock.until(Promise.all(this.#agents.map((agent) => agent.start())), START_LIMIT_MS);
+    await clock.until(this.#world.startAll(), START_LIMIT_MS);
     await this.#waitWhile("is not ready", START_LIMIT_MS, () => this.#faults());
     await this.#write("before");
     await this.#waitWhile("does not replicate", START_LIMIT_MS, () => this.#faults());
@@ -166,7 +162,7 @@ class HostileRun {
       targets: this.#targets,
       key: this.#position === "inside" ? gossipKey(KEY) : undefined,
       term: () => this.#elections,
-      lastIndex: () => Math.max(...[...this.#stores.values()].map((store) => store.lastIndex)),
+      lastIndex: () => Math.max(...this.#world.servers.map(({ store }) => store?.lastIndex ?? 0)),
     });
     await this.#peer.start();
     for (let left = RUNS_PER_SEED; left > 0; left -= 1) {
@@ -192,8 +188,7 @@ class HostileRun {
   async end(violation: string | undefined): Promise<HostileResult> {
     const { clock } = this.#world;
     this.#peer?.stop();
-    for (const agent of this.#agents) agent.crash();
-    await clock.settle();
+    await this.#world.end();
     return {
       violation,
       position: this.#position,
@@ -205,30 +200,16 @@ class HostileRun {
     };
   }
 
-  #agent({ name, host, isServer, id }: Target, seed: number): SimAgent {
-    const agent = new SimAgent(
-      {
-        name,
-        isServer,
-        seed: String(seed),
-        world: this.#world,
-        clockRate: 1,
-        settings: `${SETTINGS} node_id = "${id}" ${isServer ? `bootstrap_expect = ${SERVER_COUNT}` : SERVICE}`,
-        rulesOf: () => ({
-          newStore: () => {
-            const store = new Store();
-            this.#stores.set(name, store);
-            return store;
-          },
-        }),
-        onEvent: (one, event) => {
-          if (event !== "is leader") return;
-          this.#leader = one;
-          this.#elections += 1;
-        },
+  #agent({ name, host, isServer, id }: Target): SimAgent {
+    const agent = this.#world.add(name, {
+      hcl: `node_id = "${id}" ${isServer ? `bootstrap_expect = ${SERVER_COUNT}` : SERVICE}`,
+      rulesOf: () => ({ newStore: () => new Store() }),
+      onEvent: (one, event) => {
+        if (event !== "is leader") return;
+        this.#leader = one;
+        this.#elections += 1;
       },
-      host,
-    );
+    });
     agent.peers = this.#targets.filter((other) => other.host !== host).map((other) => other.host);
     agent.log = (_level, message, fields) => {
       this.#noteDamage(message);
@@ -249,11 +230,11 @@ class HostileRun {
   async #write(value: string): Promise<void> {
     const key = `honest/${this.#written.size}`;
     const { host } = pick(this.#random, this.#agents);
-    const call = { host, method: "PUT", path: `/v1/kv/${key}`, body: value };
+    const call = { body: value, timeoutMs: WRITE_TIMEOUT_MS };
     const { clock } = this.#world;
     const end = clock.now() + WRITE_LIMIT_MS;
     for (;;) {
-      const response = await clock.until(this.#send({ ...call, timeoutMs: WRITE_TIMEOUT_MS }));
+      const response = await clock.until(this.#world.http({ host }, `PUT /v1/kv/${key}`, call));
       if (response?.body === "true") break;
       if (clock.now() > end) throw new Violation(`${host} cannot write: ${response?.body}`);
       await clock.run(STEP_MS);
@@ -287,7 +268,8 @@ class HostileRun {
   #faults(): readonly string[] {
     if (this.#leader === undefined || !this.#leader.isLeader) return ["no leader"];
     const faults = [...this.#leaderless].map((server) => `${server} has no leader`);
-    for (const [server, store] of this.#stores) {
+    for (const { name: server, store } of this.#world.servers) {
+      if (store === undefined) continue;
       const view = store.view();
       for (const { name, host, id } of this.#targets) {
         const node = view.node(name);

@@ -16,7 +16,7 @@ import { drawDatacenterSwarm, type DatacenterSwarm } from "../datacenter/datacen
 import { httpClient, type SendHttp } from "../harness/http-client.ts";
 import { Violation } from "../checkers/invariants.ts";
 import { pick } from "../harness/pick.ts";
-import type { SimAgent } from "../harness/simulated-agent.ts";
+import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
 const ROOT = "11111111-2222-4333-8444-555555555555";
 const TTL_MS = 2000;

@@ -33,10 +33,9 @@ export async function startSyncLab({
   const { clock, disk } = platform;
 
   /** Sends a request with all permissions. Unlike `call`, it lets no virtual time pass. */
-  const send = (method: string, path: string, body?: unknown) => {
-    const headers = hcl.includes(ACLS) ? { "X-Consul-Token": "root" } : {};
-    return agent.send({ method, path: `/v1/${path}`, headers, body: JSON.stringify(body) ?? "" });
-  };
+  const token = hcl.includes(ACLS) ? "root" : undefined;
+  const send = (method: string, path: string, body?: unknown) =>
+    agent.request(`${method} /v1/${path}`, JSON.stringify(body), token);
   const call = async <T>(...request: Parameters<typeof send>): Promise<T> =>
     JSON.parse((await clock.until(send(...request))).body || "[]") as T;
 
@@ -90,7 +89,7 @@ export async function startSyncLab({
       return (await call<{ SecretID: string }>("PUT", "acl/token", { Policies: [{ ID }] }))
         .SecretID;
     },
-    [Symbol.asyncDispose]: () => clock.until(Promise.resolve(agent[Symbol.asyncDispose]())),
+    [Symbol.asyncDispose]: () => clock.until(agent.stop()),
   };
 }
 

@@ -4,8 +4,8 @@
  * `TABLES`, so they cover a new table or index without a change.
  */
 import { isDeepStrictEqual } from "node:util";
-import { Table, type TableSchema } from "../../../src/server/state/table.ts";
-import { counted, TABLE_NAMES, TABLES, type Tables } from "../../../src/server/state/tables.ts";
+import { Table, type TableSchema } from "../../server/state/table.ts";
+import { counted, TABLE_NAMES, TABLES, type Tables } from "../../server/state/tables.ts";
 
 export interface NamedTable {
   /** Such as `nodes`, or `east/nodes` in the catalog that was imported from the peer `east`. */

@@ -6,7 +6,7 @@
  *    its index to something that remains: a service's row to `service_last_extinction`, and a key
  *    to a tombstone. As in Consul, a prefix's index can still decrease when its tombstones are
  *    reaped, or after a recursive delete of all keys.
- * 2. Secondary indexes agree with their tables (`table-checks.ts`).
+ * 2. Secondary indexes agree with their tables (`table-checks.testkit.ts`).
  * 3. Each lock has a session. The one exception is a session that a transaction has deleted, whose
  *    locks Consul keeps too. Rollcall's servers refuse to propose such a transaction.
  *
@@ -16,23 +16,23 @@
  *
  * Real servers never run these checks, because a wrong one would mark healthy servers as damaged.
  */
-import type { Command, DirEntry } from "../../../src/model/index.ts";
-import type { Clock } from "../../../src/platform/index.ts";
+import type { Command, DirEntry } from "../../model/index.ts";
+import type { Clock } from "../../platform/index.ts";
 import {
   foldCase,
   indexRow,
   type RecordChange,
   type Store,
   type Tables,
-} from "../../../src/server/state/index.ts";
-import { joinKey } from "../../../src/server/state/keys.ts";
-import { Violation } from "./invariants.ts";
+} from "../../server/state/index.ts";
+import { joinKey } from "../../server/state/keys.ts";
+import { Violation } from "./violation.testkit.ts";
 import {
   namedTablesOf,
   validateIndexEntries,
   validateTable,
   type NamedTable,
-} from "./table-checks.ts";
+} from "./table-checks.testkit.ts";
 
 /** The number of commands between two checks of the whole state, plus one for each record. */
 const FULL_CHECK_COMMANDS = 100;

@@ -1,0 +1,2 @@
+/** A broken guarantee, which ends a simulation. */
+export class Violation extends Error {}

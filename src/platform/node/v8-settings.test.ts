@@ -13,11 +13,13 @@ const MODULE = fileURLToPath(new URL("v8-settings.ts", import.meta.url));
 const FLAG = /["`]--(?:no-|\$\{[^}]*\})?([a-z][a-z\d-]+)/g;
 
 test("this Node has exactly the flags that are not listed as removed", () => {
-  const used = new Set([...readFileSync(MODULE, "utf8").matchAll(FLAG)].map(([, name]) => name));
+  const used = new Set(
+    [...readFileSync(MODULE, "utf8").matchAll(FLAG)].map(([, name = ""]) => name),
+  );
   expect(used).toContain("turbofan");
 
   const options = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-  const isKnown = (name = ""): boolean =>
+  const isKnown = (name: string): boolean =>
     options.includes(`\n  --${name} `) || process.allowedNodeEnvironmentFlags.has(`--${name}`);
   const removed = Object.entries(REMOVED_FLAGS)
     .filter(([, major]) => major <= Number.parseInt(process.versions.v8))

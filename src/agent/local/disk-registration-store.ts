@@ -103,19 +103,6 @@ const keyOfList = ({ serviceId, checkIds }: CheckList): string =>
  */
 const STATUS_WAIT_MS = 2000;
 
-/**
- * The share of its TTL, and the longest time, by which the stored expiry of a check with frequent
- * updates is ahead, so that the next updates need no write. The exact expiry is written when it is
- * reached, or when the agent stops. After a crash, the check expires at most that much too late,
- * and never too early.
- */
-const EXPIRY_MARGIN_SHARE = 0.1;
-const EXPIRY_MARGIN_MAX_MS = 60_000;
-
-/** Returns whether a TTL state differs from `base` at most by a later expiry. */
-const isExtension = (base: PersistedTtlState, state: PersistedTtlState): boolean =>
-  base.status === state.status && base.output === state.output && base.expiresS <= state.expiresS;
-
 const SERVICES = "services";
 /**
  * The file with the ports of exposed checks. It is not in `checks/`, where Consul expects only
@@ -171,8 +158,6 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #ttlStates = new Map<string, PersistedTtlState>();
   /** The TTL states whose last write has succeeded. */
   readonly #writtenTtlStates = new Map<string, PersistedTtlState>();
-  /** The checks whose stored expiry may be ahead. Each timer ends at the exact expiry. */
-  readonly #margins = new Map<string, Readonly<{ seconds: number; timer: Disposable }>>();
   /** The paths of expired and damaged TTL states. They stay until all checks are restored. */
   readonly #lapsedTtlStates = new Set<string>();
   /** The writes in progress that change the status of a check, by check ID. */
@@ -270,7 +255,6 @@ class DiskRegistrationStore implements RegistrationStore {
       // file of the old one is removed.
       this.#ttlStates.delete(id);
       this.#restoredTtlStates.delete(id);
-      this.#dropMargin(id);
     }
     await Promise.all([
       ...[...owners].map((owner) => this.#queue.run(owner, () => this.#saveOwner(owner))),
@@ -356,14 +340,14 @@ class DiskRegistrationStore implements RegistrationStore {
       const written = this.#writtenTtlStates.get(id);
       this.#writtenTtlStates.delete(id);
       if (!this.#options.state.checks.has(id)) this.#ttlStates.delete(id);
-      const exact = this.#ttlStates.get(id);
-      if (exact === undefined) return this.#files.remove(path);
-      const record = { ...exact, expiresS: exact.expiresS + (this.#margins.get(id)?.seconds ?? 0) };
+      const record = this.#ttlStates.get(id);
+      if (record === undefined) return this.#files.remove(path);
       const { checkId: CheckID, output: Output, status: Status, expiresS: Expires } = record;
       // If a power failure loses a later expiry or damages the file, the check only fails sooner.
-      const mode = written !== undefined && isExtension(written, record) ? "overwrite" : "replace";
+      const isExtension =
+        written?.status === Status && written.output === Output && written.expiresS <= Expires;
       const text = encodeTtlState({ CheckID, Output, Status, Expires });
-      await this.#files.write(path, text, mode);
+      await this.#files.write(path, text, isExtension ? "overwrite" : "replace");
       this.#writtenTtlStates.set(id, record);
     });
   }
@@ -383,11 +367,7 @@ class DiskRegistrationStore implements RegistrationStore {
     const expiresS = Math.floor((platform.clock.wallMs() + ttlMs) / 1_000);
     const status = check.Status as CheckStatus;
     const isChange = this.#ttlStates.get(checkId)?.status !== status;
-    const record = { checkId, status, output: check.Output, expiresS };
-    this.#updateMargin(record, ttlMs);
-    this.#ttlStates.set(checkId, record);
-    if (this.#isCoveredByMargin(record)) return this.#statusWrites.get(checkId);
-
+    this.#ttlStates.set(checkId, { checkId, status, output: check.Output, expiresS });
     const written = this.#tryOrLog("Failed persisting state for check", checkId, () =>
       this.#writeTtlState(checkId),
     );
@@ -395,40 +375,6 @@ class DiskRegistrationStore implements RegistrationStore {
     if (wait !== undefined) this.#statusWrites.set(checkId, wait);
     await this.#statusWrites.get(checkId);
     if (this.#statusWrites.get(checkId) === wait) this.#statusWrites.delete(checkId);
-  }
-
-  /** Gives a check a margin if its update follows the previous one within less than that time. */
-  #updateMargin(record: PersistedTtlState, ttlMs: number): void {
-    const { checkId } = record;
-    const previous = this.#ttlStates.get(checkId);
-    this.#dropMargin(checkId);
-    if (previous === undefined || !isExtension(previous, record)) return;
-    const seconds = Math.floor(Math.min(EXPIRY_MARGIN_SHARE * ttlMs, EXPIRY_MARGIN_MAX_MS) / 1_000);
-    if (record.expiresS - previous.expiresS >= seconds) return;
-
-    const { clock } = this.#options.platform;
-    const timer = clock.after(ttlMs, () => void this.#writeExactExpiry(checkId));
-    this.#margins.set(checkId, { seconds, timer });
-  }
-
-  #dropMargin(checkId: string): void {
-    this.#margins.get(checkId)?.timer[Symbol.dispose]();
-    this.#margins.delete(checkId);
-  }
-
-  async #writeExactExpiry(checkId: string): Promise<void> {
-    this.#dropMargin(checkId);
-    await this.#tryOrLog("Failed persisting state for check", checkId, () =>
-      this.#writeTtlState(checkId),
-    );
-  }
-
-  /** Returns whether the file of a check has this state, with an expiry within the margin. */
-  #isCoveredByMargin(record: PersistedTtlState): boolean {
-    const written = this.#writtenTtlStates.get(record.checkId);
-    const margin = this.#margins.get(record.checkId);
-    if (written === undefined || margin === undefined) return false;
-    return isExtension(record, written) && written.expiresS <= record.expiresS + margin.seconds;
   }
 
   takeTtlState(checkId: string): TtlResult | undefined {
@@ -551,10 +497,7 @@ class DiskRegistrationStore implements RegistrationStore {
     }
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await runInBatches(this.#options.platform.scheduler, [...this.#margins.keys()], (id) =>
-      this.#writeExactExpiry(id),
-    );
-    await this.#queue[Symbol.asyncDispose]();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#queue[Symbol.asyncDispose]();
   }
 }

@@ -19,7 +19,6 @@ import {
 import { LocalState } from "./local-state.ts";
 import { fileNameOf } from "./registration-codec.ts";
 import { openRegistrationStore } from "./disk-registration-store.ts";
-import { TrackedFiles } from "./tracked-files.ts";
 
 const API = { origin: "api", replaceExistingChecks: false } as const;
 
@@ -474,67 +473,6 @@ test("does not keep the status of a deregistered TTL check for a new one with it
   await clock.until(Promise.all([passed, services.deregisterCheck("mem"), register()]));
   expect(await listFiles(machine, `${CHECKS}/state`)).toEqual([]);
   await stop();
-});
-
-test.each([
-  // TTL and interval of the updates in seconds, and the writes for 60 updates
-  [30, 10, 60],
-  [300, 10, 15],
-  [86_400, 10, 9],
-])("a TTL of %i s that is extended every %i s needs %i writes", async (ttlS, everyS, count) => {
-  const machine = simPlatform({ seed: 1 });
-  const agent = await startRegistrations(machine);
-  await agent.services.registerCheck(check({ Name: "mem", TTL: ttlS * SECOND }), "api");
-  await agent.services.updateTtl("mem", "passing", "fine");
-  const write = vi.spyOn(TrackedFiles.prototype, "write");
-
-  for (let i = 0; i < 60; i += 1) {
-    await machine.clock.run(1000 * everyS);
-    await agent.services.updateTtl("mem", "passing", "fine");
-  }
-  await machine.clock.settle();
-  expect(write).toHaveBeenCalledTimes(count);
-  write.mockRestore();
-  await agent.stop();
-});
-
-test("stores a new output of a long TTL at once, and its last expiry when the agent stops", async () => {
-  const machine = simPlatform({ seed: 1 });
-  const first = await startRegistrations(machine);
-  await first.services.registerCheck(check({ Name: "mem", TTL: 10 * MINUTE }), "api");
-  await first.services.updateTtl("mem", "passing", "old");
-  await first.services.updateTtl("mem", "passing", "new");
-  await machine.clock.run(50_000);
-  expect(await readText(machine, `${CHECKS}/state/${fileNameOf("mem")}`)).toContain("new");
-
-  await first.services.updateTtl("mem", "passing", "new");
-  await first.stop();
-  await machine.clock.run(590_000);
-  const second = await startRegistrations(machine);
-  expect(second.state.checks.get("mem")?.check.Status).toBe("passing");
-  await second.platform.clock.run(11_000);
-  expect(second.state.checks.get("mem")?.check.Status).toBe("critical");
-  await second.stop();
-});
-
-test.each([
-  // time from the last heartbeat to the restart in seconds, and the status after it
-  [595, "passing"],
-  [601, "critical"],
-])("%i s after frequent heartbeats, a TTL of 600 s is %s after a crash", async (afterS, status) => {
-  const machine = simPlatform({ seed: 1 });
-  const crashed = await startRegistrations(machine);
-  await crashed.services.registerCheck(check({ Name: "mem", TTL: 10 * MINUTE }), "api");
-  for (let i = 0; i < 5; i += 1) {
-    await machine.clock.run(10_000);
-    await crashed.services.updateTtl("mem", "passing", "fine");
-  }
-  await machine.clock.run(1000 * afterS);
-
-  const second = await startRegistrations(machine);
-  expect(second.state.checks.get("mem")?.check.Status).toBe(status);
-  await second.stop();
-  await crashed.stop();
 });
 
 test("a restart does not extend the TTL of a check", async () => {

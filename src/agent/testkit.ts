@@ -77,7 +77,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
     meta: { rack: "r1" },
     locality: null,
   };
-  const { services, runners, antiEntropy, proxySettings } = createRegistrations({
+  const { services, runners, antiEntropy, proxySettings, tokenWatch } = createRegistrations({
     memory: testMemory(),
     platform,
     logger: noLogger,
@@ -130,6 +130,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
       runners[Symbol.dispose]();
       antiEntropy[Symbol.dispose]();
       proxySettings[Symbol.dispose]();
+      tokenWatch?.[Symbol.dispose]();
       void server.history[Symbol.asyncDispose]();
     },
   };

@@ -68,6 +68,12 @@ async function setUp(platform = simPlatform({ seed: 1 })): Promise<{
     metrics: () => METRICS,
     caRoots: async () => ({ value: zeroValue(CaRoots), meta: META, ageMs: 0 }),
     self: () => ({ Config: MARK }),
+    drainNotices: {
+      index: 1,
+      list: () => [{ Node: "n1", ServiceID: MARK, ServiceName: "web", RemainingMs: 1 }],
+      send: () => void agent.log.push("drain"),
+      waitForNotice: async () => {},
+    },
     fireEvent: async (event) => {
       agent.log.push("fireEvent");
       return { ...event, ID, Version: 1, LTime: 0 };
@@ -115,6 +121,7 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "PUT /v1/agent/service/deregister/:service": ["web"],
   "PUT /v1/agent/service/maintenance/:service": ["web?enable=true"],
   "GET /v1/agent/service/:service": ["web"],
+  "PUT /v1/agent/drain/:service": ["web"],
   "PUT /v1/agent/check/register": ["", { Name: "x", TTL: "1m" }],
   "PUT /v1/agent/check/deregister/:check": ["c"],
   "PUT /v1/agent/check/pass/:check": ["c"],

@@ -8,8 +8,8 @@
  * - An instance that has refused or stayed silent is tried last for ten seconds, unless an attempt
  *   succeeds earlier. Silence doesn't count if the winner has taken even longer, as on a slow
  *   link.
- * - A draining instance comes after all others, even those that have refused, because it may reset a
- *   connection that it accepts. Of several, the latest to announce that comes last.
+ * - A draining instance comes after all others, even those that have refused, because connections
+ *   that it accepts may be reset. Of several, the latest to announce that comes last.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";

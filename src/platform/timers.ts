@@ -1,7 +1,10 @@
 /** Timers on top of a `Clock`: intervals, and pauses that can be aborted. */
 import type { Clock } from "./platform.ts";
 
-/** Calls `act` every `intervalMs` until disposed. The interval starts after each call. */
+/**
+ * Calls `act` every `intervalMs` until disposed, for the first time after one interval. The next
+ * interval starts when `act` returns, even if work that it has started is still running.
+ */
 export const every = (clock: Clock, intervalMs: number, act: () => void): Disposable =>
   repeatAfter(clock, () => intervalMs, act);
 

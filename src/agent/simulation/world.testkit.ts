@@ -142,7 +142,9 @@ export function simWorld(seed: string | number = "cluster", defaults: WorldOptio
 
     /**
      * Advances the clock until all agents in `among` report the same leader. Default: the servers
-     * of the first datacenter.
+     * of the first datacenter, including those that have stopped.
+     *
+     * @throws `connection refused` if one of them is down, so pass only the others after a crash
      */
     async leader(among?: readonly SimAgent[]): Promise<SimAgent> {
       among ??= [...datacenters.values()][0]?.filter(({ isServer }) => isServer) ?? [];

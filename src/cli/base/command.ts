@@ -178,7 +178,7 @@ export async function* prefixStreamErrors<T>(
 }
 
 /**
- * Checks the number of a command's arguments.
+ * Checks that a command has at most `max` arguments. The command itself reports missing ones.
  *
  * @throws {Failure} with Consul's message if there are more than `max` arguments
  */

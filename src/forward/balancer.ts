@@ -8,6 +8,8 @@
  * - An instance that has refused or stayed silent is tried last for ten seconds, unless an attempt
  *   succeeds earlier. Silence doesn't count if the winner has taken even longer, as on a slow
  *   link.
+ * - So is an instance that closes a new connection without a response, as a proxy does whose app is
+ *   down. It never has an open connection, so it would otherwise get every new one.
  * - A draining instance comes after all others, even those that have refused, because connections
  *   that it accepts may be reset. Of several, the latest to announce that comes last.
  */
@@ -23,6 +25,8 @@ import {
 } from "../platform/index.ts";
 
 const AVOID_MS = 10_000;
+/** An instance that closes a connection later than this may only have found it idle. */
+const EARLY_CLOSE_MS = 1000;
 
 export interface Target {
   readonly address: IpAddress;
@@ -39,7 +43,7 @@ export interface BalancerOptions<T extends Target> {
   readonly dial: (target: T, signal: AbortSignal) => Promise<Duplex>;
   /** Returns the time until which a target is draining, or 0 if it is not. */
   readonly drainEndOf?: (target: T) => number;
-  /** Reports an attempt that was refused, or that was given up after its silence. */
+  /** Reports why a target is now tried last. */
   readonly onFailure: (target: T, reason: string) => void;
 }
 
@@ -48,6 +52,8 @@ export interface Connection {
   readonly stream: Duplex;
   /** Can be called more than once. */
   readonly release: () => void;
+  /** Reports that the instance has closed the connection first, without sending anything. */
+  readonly reportSilentClose: () => void;
 }
 
 /** The state of one address, which outlasts changes of the list. */
@@ -142,6 +148,10 @@ export class Balancer<T extends Target> {
       if (!isReleased) backend.connectionCount -= 1;
       isReleased = true;
     };
+    const avoid = (reason: string): void => {
+      backend.avoidUntilMs = clock.now() + AVOID_MS;
+      onFailure(backend.target, reason);
+    };
 
     backend.connectionCount += 1;
     using _timer = clock.after(this.#staggerMs, () => {
@@ -152,14 +162,17 @@ export class Balancer<T extends Target> {
       const stream = await dial(backend.target, signal);
       backend.avoidUntilMs = 0;
       race.winnerStartedAtMs = startedAtMs;
-      return { stream, release };
+      const earlyUntilMs = clock.now() + EARLY_CLOSE_MS;
+      const reportSilentClose = (): void => {
+        if (clock.now() < earlyUntilMs) avoid("closed without a response");
+      };
+      return { stream, release, reportSilentClose };
     } catch (error) {
       release();
       // An attempt that was canceled just after its start says nothing of its instance. Nor does
       // one that has had less time than the winner.
       if (!signal.aborted || (isSilent && startedAtMs < race.winnerStartedAtMs)) {
-        backend.avoidUntilMs = clock.now() + AVOID_MS;
-        onFailure(backend.target, signal.aborted ? "no response" : messageOf(error));
+        avoid(signal.aborted ? "no response" : messageOf(error));
       }
       throw error;
     } finally {

@@ -65,7 +65,8 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
       const allowsStale = failureCount > 0 && !publisher.hasList;
       const list = await reader.read({ index, allowsStale }, signal);
       publisher.publish({ state: list.state, instances: await publisher.filter(list.instances) });
-      saved.save(list.instances);
+      // After a restart, saved instances would count as those that were healthy last.
+      if (list.state !== "fail-open") saved.save(list.instances);
       [index, failureCount] = [list.index, 0];
 
       const intervalMs = index === 0n ? POLL_INTERVAL_MS : QUERY_INTERVAL_MS;
@@ -146,6 +147,8 @@ function problemOf(
   { isMesh, settings }: FollowOptions,
 ): string {
   if (state === "saved") return "Using the saved instances until the agent answers";
+  if (state === "warning") return "No instance is passing; using those with a warning";
+  if (state === "fail-open") return "The service is failing open; using its failing instances";
   if (state === "last-healthy") {
     return "No instance is healthy; trying those that were healthy last";
   }

@@ -1,10 +1,13 @@
 /**
  * Reads the instances to which an upstream's connections go.
  *
- * These are the passing instances. While there is none, they are the instances that passed last,
- * because an agent that fails or restarts takes its healthy instances out of the lookups. That
- * excludes each instance that is in maintenance, has failed its own check, is no longer selected by
- * the tag or the prepared query, or was deregistered.
+ * These are the passing instances. While there is none, they are those that DNS would return: the
+ * instances with a warning, or else the failing ones of a service that fails open.
+ *
+ * Without those either, they are the instances that were healthy last, because an agent that fails
+ * or restarts takes its healthy instances out of the lookups. That excludes each instance that is
+ * in maintenance, has failed its own check, is no longer selected by the tag or the prepared query,
+ * or was deregistered.
  */
 import type { Query } from "../encoding/go/index.ts";
 import { classifyError, refused, RollcallError } from "../errors/index.ts";
@@ -26,7 +29,9 @@ import type { UpstreamSettings } from "./upstream-settings.ts";
 
 /** The longest wait of a blocking query. New permissions of a token do not end the wait. */
 const WAIT_S = 30;
-/** Covers that wait, its jitter, and the 7 s for which an agent waits for a leader. */
+/** The wait while all instances are failing. Turning fail-open on or off does not end it either. */
+const FAILING_WAIT_S = 5;
+/** Covers the longer wait, its jitter, and the 7 s for which an agent waits for a leader. */
 const REQUEST_TIMEOUT_MS = (WAIT_S + 15) * 1000;
 /** How long an instance stays usable after its agent has left the cluster. */
 const LEFT_MAX_MS = 600_000;
@@ -55,12 +60,21 @@ export interface InstanceReaderOptions {
 export interface InstanceList {
   /**
    * - `healthy`: the instances are passing.
-   * - `last-healthy`: none is passing, and these passed last.
+   * - `warning`: none is passing, and these have a warning.
+   * - `fail-open`: all are critical, and the service is set to fail open.
+   * - `last-healthy`: all are critical or gone, and these were healthy last.
    * - `saved`: the agent has not answered yet, and these are from an earlier run.
    * - `unhealthy`: there are instances, but none can be tried.
    * - `unknown`: the name does not exist, or the token cannot see it.
    */
-  readonly state: "healthy" | "last-healthy" | "saved" | "unhealthy" | "unknown";
+  readonly state:
+    | "healthy"
+    | "warning"
+    | "fail-open"
+    | "last-healthy"
+    | "saved"
+    | "unhealthy"
+    | "unknown";
   readonly instances: readonly Instance[];
 }
 
@@ -77,6 +91,8 @@ interface Lookup {
   readonly service: string;
   /** The usable entries. */
   readonly healthy: readonly Entry[];
+  /** Whether the usable entries have a warning, because none is passing. */
+  readonly isWarning?: boolean;
   /** The entries in any state. Undefined for a prepared query, which returns only healthy ones. */
   readonly all?: readonly Entry[];
   readonly exists: boolean;
@@ -86,6 +102,11 @@ interface Lookup {
 export class InstanceReader {
   readonly #options: InstanceReaderOptions;
   #latest: readonly Remembered[];
+  /**
+   * The instances in use because the service fails open, or undefined unless all are failing. They
+   * stay out of `#latest`, so that they go when fail-open is turned off.
+   */
+  #failing: readonly Instance[] | undefined;
 
   /** @param saved the latest list of an earlier run */
   constructor(options: InstanceReaderOptions, saved: readonly Instance[]) {
@@ -122,10 +143,17 @@ export class InstanceReader {
       return await this.read({ index, allowsStale }, signal);
     }
 
+    const isFailing = !isFinal && (lookup.all ?? []).length > 0;
+    this.#failing = isFailing ? await this.#readFailingOpen(query, signal) : undefined;
+    if (this.#failing !== undefined && this.#failing.length > 0) {
+      return { state: "fail-open", instances: this.#failing, index: lookup.index };
+    }
+
     const instances = this.#latest.map(({ instance }) => instance);
     const withoutAny = lookup.exists ? "unhealthy" : "unknown";
     const withoutHealthy = instances.length > 0 ? "last-healthy" : withoutAny;
-    const state = healthy.length > 0 ? "healthy" : withoutHealthy;
+    const withHealthy = lookup.isWarning === true ? "warning" : "healthy";
+    const state = healthy.length > 0 ? withHealthy : withoutHealthy;
     return { state, instances, index: lookup.index };
   }
 
@@ -134,7 +162,7 @@ export class InstanceReader {
     const { name, tag } = settings;
     const blocking: Query = [
       ["index", String(index)],
-      ["wait", `${WAIT_S}s`],
+      ["wait", `${this.#failing === undefined ? WAIT_S : FAILING_WAIT_S}s`],
     ];
     // The agent could select by tag and status. But the result would not tell why an instance is
     // missing, and whether the ACLs have really hidden one.
@@ -142,8 +170,25 @@ export class InstanceReader {
     const response = await this.#get(path, index === 0n ? scope : [...scope, ...blocking], signal);
     const all = this.#requireVisible(response, decodeEntries(bodyOf(response)));
 
-    const healthy = all.filter((entry) => hasTag(entry, tag) && isPassing(entry));
-    return { service: name, healthy, all, exists: all.length > 0, index: response.index };
+    const usable = all.filter((entry) => hasTag(entry, tag) && !isCritical(entry));
+    const isWarning = !isMesh && !usable.some(isPassing);
+    const healthy = isWarning ? usable : usable.filter(isPassing);
+    const exists = all.length > 0;
+    return { service: name, healthy, isWarning, all, exists, index: response.index };
+  }
+
+  /** Returns no instance unless the service fails open. A Consul agent ignores the parameter. */
+  async #readFailingOpen(scope: Query, signal: AbortSignal): Promise<readonly Instance[]> {
+    const { name, tag } = this.#options.settings;
+    const tags: Query = tag === "" ? [] : [["tag", tag]];
+    const query: Query = [...scope, ...tags, ["passing", ""], ["fail-open", ""]];
+    try {
+      const response = await this.#get(`/v1/health/service/${name}`, query, signal);
+      return (decodeEntries(bodyOf(response)) ?? []).map((entry) => toInstance(entry, name));
+    } catch {
+      // An error would keep the earlier list in use, which can name an instance that has failed.
+      return this.#failing ?? [];
+    }
   }
 
   async #executeQuery(scope: Query, signal: AbortSignal): Promise<Lookup> {
@@ -162,7 +207,8 @@ export class InstanceReader {
 
   /** @throws {RollcallError} if the ACLs have emptied the result, and there is a list to keep */
   #requireVisible(response: AgentResponse, entries: readonly Entry[] | null): readonly Entry[] {
-    if (isFiltered(response) && (entries ?? []).length === 0 && this.#latest.length > 0) {
+    const hasList = this.#latest.length > 0 || (this.#failing ?? []).length > 0;
+    if (isFiltered(response) && (entries ?? []).length === 0 && hasList) {
       const text = "the token needs service:read on the service, and node:read on its nodes";
       throw new RollcallError("request/forbidden", text);
     }

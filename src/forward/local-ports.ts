@@ -74,6 +74,8 @@ function summaryOf(list: InstanceList | undefined): string {
   if (list === undefined) return "waiting for the agent";
   const count = list.instances.length;
   if (count === 0) return "no healthy instances";
-  const kind = list.state === "healthy" ? "healthy" : "saved";
-  return `${count} ${kind} ${count === 1 ? "instance" : "instances"}`;
+  const noun = count === 1 ? "instance" : "instances";
+  if (list.state === "warning") return `${count} ${noun} with a warning`;
+  if (list.state === "fail-open") return `${count} failing ${noun}`;
+  return `${count} ${list.state === "healthy" ? "healthy" : "saved"} ${noun}`;
 }

@@ -151,6 +151,7 @@ export class Upstream implements AsyncDisposable {
       // one still counted, short connections would alternate between instances of any weight.
       client.on("end", release);
       stream.on("end", release);
+      watchForSilentClose(client, connection);
       await relay(client, stream, traffic, platform.clock);
       release();
     }
@@ -205,4 +206,14 @@ export class Upstream implements AsyncDisposable {
     if (admitted === undefined) return;
     logger[level](message, { upstream: labelOf(settings), ...fields, ...admitted });
   }
+}
+
+/** Tells the balancer if the first event of a connection is that its instance closes it. */
+function watchForSilentClose(client: Duplex, { stream, reportSilentClose }: Connection): void {
+  const stop = (): void => void stream.off("end", report).off("close", report);
+  const report = (): void => {
+    stop();
+    if (!client.readableEnded && !client.destroyed) reportSilentClose();
+  };
+  stream.once("data", stop).on("end", report).on("close", report);
 }

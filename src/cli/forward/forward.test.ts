@@ -3,9 +3,11 @@
  *
  * @module-tag ci
  */
+import type { Duplex } from "node:stream";
 import { describe, expect, test, vi } from "vitest";
 import { unresolvedError } from "../../acl/index.ts";
 import { startTestAgent, writeFile } from "../../agent/testkit.ts";
+import { resetConnection, type Clock } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { runScripted } from "../testkit.ts";
 import { ask, askMany, askOn, connect, LOCAL_PORT, startApp, startForward } from "./testkit.ts";
@@ -80,6 +82,92 @@ test("forwards to the passing instances, and keeps a connection whose instance h
   await world.clock.run(10);
   expect(String(metrics.read())).toContain('rollcall_proxy_connections_total{upstream="db"} 41\n');
   open.destroy();
+});
+
+test("uses the instances with a warning while none is passing", async () => {
+  await using world = await setUp();
+  const { platform, register } = world;
+  await register("a", {}, own("warning"));
+  await using forward = await startForward(platform, "db:9191");
+  expect([await askMany(platform), forward.count("1 instance with a warning")]).toEqual([["a"], 1]);
+
+  // Under load, the instances get their warnings one by one. The last must not get all traffic.
+  await register("b", {}, own("passing"));
+  await register("b", {}, own("warning"));
+  expect(await askMany(platform)).toEqual(["a", "b"]);
+});
+
+test("uses failing instances only while their service fails open", async () => {
+  await using world = await setUp(ACLS);
+  const { platform, clock, register } = world;
+  const failOpen = async (value: string): Promise<void> => {
+    const entry = { Kind: "service-defaults", Name: "db", Meta: { "fail-open": value } };
+    await world.send("PUT", "config", entry);
+    await clock.run(3500);
+  };
+  await register("a", { Tags: ["v1"] }, { CheckID: "disk", Status: "critical" });
+  await register("b", {}, own("critical"));
+  const { SecretID, policy } = await world.createToken("caller", READS);
+  const token = `-token=${SecretID}`;
+  await using _forward = await startForward(platform, token, "db:9191", "v1.db.service:9192");
+  expect(await askMany(platform)).toEqual(["closed"]);
+
+  await failOpen("true");
+  expect(await askMany(platform)).toEqual(["a", "b"]);
+  for (const _ of Array(10)) expect(await ask(platform, 9192)).toBe("a");
+  await failOpen("false");
+  expect(await askMany(platform)).toEqual(["closed"]);
+
+  await failOpen("true");
+  await world.send("DELETE", `acl/policy/${policy}`);
+  await clock.run(10_000);
+  expect(await askMany(platform)).toEqual(["a", "b"]);
+});
+
+describe("beside an instance with an open connection", () => {
+  /** Returns the answers to 20 connections, if `b` treats its connections in this way. */
+  async function answersIf(accept: (stream: Duplex, clock: Clock) => void, call = ask) {
+    await using world = await setUp();
+    const { platform, clock } = world;
+    await platform.network.listen({ host: HOSTS.b, port: 81 }, (stream) => accept(stream, clock));
+    await world.register("a");
+    await using _forward = await startForward(platform, "db:9191");
+    const open = await connect(platform);
+    await askOn(platform, open);
+    await world.register("b", { Port: 81 });
+
+    const answers: string[] = [];
+    for (const _ of Array(20)) answers.push(await call(platform));
+    open.destroy();
+    return answers;
+  }
+
+  test.each([
+    ["closes", (stream: Duplex) => stream.resume().end()],
+    ["resets", (stream: Duplex) => stream.on("data", () => resetConnection(stream))],
+  ])("one that %s each connection does not get them all", async (_, accept) => {
+    expect(await answersIf(accept)).toEqual(["closed", ...Array<string>(19).fill("a")]);
+  });
+
+  test.each<[string, string, Parameters<typeof answersIf>[0]]>([
+    ["after its response", "b", (stream) => stream.resume().end("b")],
+    ["after a pause", "closed", (stream, clock) => clock.after(1500, () => stream.resume().end())],
+  ])("one that closes connections %s keeps its turn", async (_, answer, accept) => {
+    expect(new Set(await answersIf(accept))).toEqual(new Set([answer]));
+  });
+
+  test("one whose callers close first keeps its turn", async () => {
+    let count = 0;
+    await answersIf(
+      (stream) => stream.resume().on("end", () => (count += 1)),
+      async (platform) => {
+        (await connect(platform)).resume().end("log line");
+        await platform.clock.run(100);
+        return "";
+      },
+    );
+    expect(count).toBe(20);
+  });
 });
 
 test("follows a tag from one instance to another", async () => {

@@ -90,6 +90,50 @@ test(
   },
 );
 
+describe("a lost service stays a problem", { tags: "ci" }, () => {
+  /** Loses the service, and writes enough for a snapshot, which ends its trace in the log. */
+  async function lose(server: SimAgent) {
+    const tools = toolsFor(server);
+    await tools.register();
+    await tools.deregister();
+    for (let count = 0; count < 3; count += 1) await tools.put("kv/key", { count });
+    for (let count = 0; count < 7; count += 1) {
+      await tools.clock.run(10_000);
+      await tools.dig();
+    }
+    return tools;
+  }
+  const hcl = "raft_snapshot_threshold = 1";
+
+  test.each(["stop", "crash"] as const)("after a %s of the only server", async (ending) => {
+    await using cluster = await startWorld("s1", { hcl });
+    const server = await cluster.leader();
+    const { clock } = await lose(server);
+    await clock.until(Promise.resolve(server[ending]()));
+    await clock.run(2 * HOUR_MS);
+    await clock.until(server.startOrThrow());
+    const { problems } = toolsFor(await cluster.leader());
+    expect(await problems("Services")).toContain(`${LOST} 2 h ago`);
+
+    await clock.run(61_000);
+    expect(await problems("Services")).toBe("");
+  });
+
+  test("on a server that joins after the loss, and remains alone", async () => {
+    await using cluster = await startWorld("s1", { hcl: `${hcl} raft_trailing_logs = 1` });
+    const first = await cluster.leader();
+    const { clock } = await lose(first);
+    const [second] = await cluster.start("s2");
+    await clock.run(70_000);
+    await clock.until(first.request("PUT /v1/agent/leave"));
+    await clock.until(first.stop());
+
+    const { dig, problems } = toolsFor(await cluster.leader([second]));
+    await dig();
+    expect(await problems("Services")).toContain(LOST);
+  });
+});
+
 describe("behind a client agent", { tags: "ci" }, () => {
   /** Starts a server with the `payments` service, and a client agent. */
   async function startWithClient(hcl: string) {

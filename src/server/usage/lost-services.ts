@@ -1,7 +1,9 @@
 /**
  * Finds the services that have lost their last instance and are still looked up, for `rollcall
- * status`. The table of usage cannot tell, because it does not know when a service was lost. Each
- * server knows only the lookups that it has received, and only in memory.
+ * status`. The table of usage cannot tell, because it does not know when a service was lost.
+ *
+ * A snapshot has no trace of a loss, and lookups can move to another server at any time. So the
+ * losses travel with the table of usage: into its file, and to the other servers.
  */
 import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import type { LostService } from "../../model/index.ts";
@@ -15,6 +17,7 @@ import {
   type Store,
   type Tables,
 } from "../state/index.ts";
+import type { SavedLoss } from "./table-text.ts";
 
 /** The time without lookups after which a service without instances counts as retired. */
 const REMEMBERED_MS = 3_600_000;
@@ -75,8 +78,35 @@ export class LostServices implements PreparingObserver {
 
   #addLosses(names: readonly string[], lostAtWallMs: number): void {
     for (const name of [...new Set(names)].slice(-LOSSES_MAX)) {
-      const loss = { name, lostAtWallMs, lookedUpAtWallMs: -Infinity };
-      this.#losses.set(foldCase(name), loss, Math.ceil(name.length / CHARS_PER_LOSS));
+      this.#add({ name, lostAtWallMs, lookedUpAtWallMs: -Infinity });
+    }
+  }
+
+  /** Keeps the latest loss of a name, with the latest lookup since then. */
+  #add(added: Loss): void {
+    const { name } = added;
+    const known = this.#losses.peek(foldCase(name)) ?? added;
+    const lostAtWallMs = Math.max(known.lostAtWallMs, added.lostAtWallMs);
+    const latestMs = Math.max(known.lookedUpAtWallMs, added.lookedUpAtWallMs);
+    const lookedUpAtWallMs = latestMs >= lostAtWallMs + SETTLE_MS ? latestMs : -Infinity;
+    const loss = { name, lostAtWallMs, lookedUpAtWallMs };
+    this.#losses.set(foldCase(name), loss, Math.ceil(name.length / CHARS_PER_LOSS));
+  }
+
+  /** Returns all losses, for `merge`. Call `list` first, which notes the waiting calls. */
+  save(): SavedLoss[] {
+    const nowMs = this.#clock.wallMs();
+    return this.#losses.values().map(({ name, lostAtWallMs, lookedUpAtWallMs }) => {
+      const idleMs = Math.max(0, Math.ceil(nowMs - lookedUpAtWallMs));
+      return [name, lostAtWallMs, Number.isFinite(idleMs) ? idleMs : null];
+    });
+  }
+
+  /** Adds the losses of an earlier run, or of another server. */
+  merge(losses: readonly SavedLoss[]): void {
+    const nowMs = this.#clock.wallMs();
+    for (const [name, lostAtWallMs, idleMs] of losses) {
+      this.#add({ name, lostAtWallMs, lookedUpAtWallMs: nowMs - (idleMs ?? Infinity) });
     }
   }
 
@@ -94,7 +124,8 @@ export class LostServices implements PreparingObserver {
   noteLookup(name: string): void {
     const loss = this.#losses.peek(foldCase(name));
     const nowMs = this.#clock.wallMs();
-    if (loss !== undefined && nowMs >= loss.lostAtWallMs + SETTLE_MS) loss.lookedUpAtWallMs = nowMs;
+    if (loss === undefined || nowMs < loss.lostAtWallMs + SETTLE_MS || this.#exists(name)) return;
+    loss.lookedUpAtWallMs = nowMs;
   }
 
   /**
@@ -108,16 +139,21 @@ export class LostServices implements PreparingObserver {
     const nowMs = this.#clock.wallMs();
     const watched = new Set([...watchedNames()].map((name) => foldCase(name)));
     const isWatched = ({ name }: Loss): boolean => watched.has(foldCase(name));
-    for (const loss of this.#losses.values()) {
-      const idleMs = nowMs - Math.max(loss.lostAtWallMs, loss.lookedUpAtWallMs);
-      const isRetired = idleMs >= REMEMBERED_MS && !isWatched(loss);
-      if (isRetired || this.#exists(loss.name)) this.#losses.delete(foldCase(loss.name));
+    for (const name of watched) this.noteLookup(name);
+    // A loss stays although its service exists, because a restarted server may not have applied
+    // the loss again yet.
+    for (const { name, lostAtWallMs, lookedUpAtWallMs } of this.#losses.values()) {
+      const idleMs = nowMs - Math.max(lostAtWallMs, lookedUpAtWallMs);
+      if (idleMs >= REMEMBERED_MS) this.#losses.delete(foldCase(name));
     }
 
-    const losses = this.#losses.values().filter(({ name }) => !this.#isMarkedAsRetired(name));
     const isNeeded = (loss: Loss): boolean =>
       isWatched(loss) || nowMs - loss.lookedUpAtWallMs < LOOKUP_LASTS_MS;
-    return losses.filter(isNeeded).map(({ name, lostAtWallMs }) => ({
+    const losses = this.#losses
+      .values()
+      .filter(isNeeded)
+      .filter(({ name }) => !this.#exists(name) && !this.#isMarkedAsRetired(name));
+    return losses.map(({ name, lostAtWallMs }) => ({
       Name: name,
       SecondsAgo: Math.max(0, Math.floor((nowMs - lostAtWallMs) / 1000)),
     }));

@@ -20,6 +20,7 @@ import type {
 import {
   backoffMs,
   every,
+  everyAligned,
   pause,
   SerialQueue,
   SerialQueues,
@@ -43,6 +44,11 @@ const FILE_NAME = "usage.jsonl";
 const CALL_LIMITS = { timeoutMs: 5000 };
 const TOKEN_DELAY_MS = 500;
 const SHUTDOWN_MAX_MS = 3000;
+/**
+ * The interval at which a server looks for lost services that its file lacks. It also limits how
+ * often services that come and go make the server write that file.
+ */
+const LOSS_CHECK_MS = 30_000;
 
 type Question = Pick<UsageExchange, "Question" | "Name">;
 const NO_ROWS: Question = { Question: "", Name: "" };
@@ -98,6 +104,9 @@ export class ServerUsage implements AsyncDisposable {
   #run: Run;
   #saveTimer: Disposable | undefined;
   #retryTimer: Disposable | undefined;
+  #lossTimer: Disposable | undefined;
+  /** The names of the lost services that were looked up at the last check. */
+  #reportedLosses: ReadonlySet<string> = new Set();
 
   constructor(options: ServerUsageOptions) {
     const { platform, memory, config, nodeId: serverId } = options;
@@ -140,6 +149,7 @@ export class ServerUsage implements AsyncDisposable {
       this.#informSoon();
       void this.#expire().then(() => this.#save());
     });
+    this.#lossTimer = everyAligned(platform.clock, LOSS_CHECK_MS, () => this.#saveNewLosses());
     this.#informSoon();
   }
 
@@ -264,6 +274,7 @@ export class ServerUsage implements AsyncDisposable {
     const wasRunning = this.#saveTimer !== undefined;
     this.#saveTimer?.[Symbol.dispose]();
     this.#retryTimer?.[Symbol.dispose]();
+    this.#lossTimer?.[Symbol.dispose]();
     this.#saveTimer = undefined;
     this.#stopped.abort();
     if (!wasRunning || !this.#isEnabled || this.#path === undefined) return;
@@ -298,15 +309,18 @@ export class ServerUsage implements AsyncDisposable {
     }
   }
 
-  #summary(): string {
+  /** @param hasLosses whether it includes the lost services, which can be thousands */
+  #summary(hasLosses = false): string {
     const { runs, floorMs } = this.#runs;
     const runId = this.#isEnabled ? this.#run.id : "";
-    return encodeSummary({ runs, floorMs, runId, nowMs: this.#nowMs });
+    const losses = hasLosses ? this.recorder.saveLostServices() : [];
+    const summary = { runs, floorMs, runId, nowMs: this.#nowMs };
+    return encodeSummary(losses.length === 0 ? summary : { ...summary, losses });
   }
 
   /** Returns the lines of the rows that a question needs, and the summary. */
   async #encode(question: Question): Promise<string[]> {
-    if (question.Question === "") return [this.#summary()];
+    if (question.Question === "") return [this.#summary(true)];
     return this.#tableLoops.run(() => this.#pace(this.#linesOf(question)));
   }
 
@@ -321,7 +335,7 @@ export class ServerUsage implements AsyncDisposable {
       yield;
     }
     for (const line of encodeRows(rows)) yield void lines.push(line);
-    return [...lines, this.#summary()];
+    return [...lines, this.#summary(question.Question === ALL_ROWS.Question)];
   }
 
   /**
@@ -397,8 +411,10 @@ export class ServerUsage implements AsyncDisposable {
     this.#informed.add(server.id);
     try {
       const text = await this.#call(server, copies ? ALL_ROWS : NO_ROWS);
+      const { summary } = decodeTable(text);
       if (copies) await this.#tableLoops.run(() => this.#read(text, this.#table, this.#runs));
-      else this.#runs.merge(decodeTable(text).summary, "without rows");
+      else this.#runs.merge(summary, "without rows");
+      if (this.#isEnabled) this.recorder.lostServices.merge(summary.losses ?? []);
       this.#copied?.add(server.id);
     } catch (error) {
       // The server may be starting or stopping, so it is informed again later. A report names the
@@ -440,8 +456,6 @@ export class ServerUsage implements AsyncDisposable {
       hasState() && store.view().acl.token(accessor) === undefined;
     const isGone = (subject: string): boolean => hasState() && !this.recorder.exists(subject);
 
-    // Listing the lost services also forgets the old ones, even if nobody asks for the status.
-    this.recorder.listLostServices();
     return this.#tableLoops.run(async () => {
       await this.#pace(this.#table.expire(this.#nowMs, isDeleted));
       const now = { wallMs: this.#nowMs, index: store.lastIndex };
@@ -454,11 +468,22 @@ export class ServerUsage implements AsyncDisposable {
     try {
       const bytes = await this.#options.platform.disk.read(this.#path);
       if (bytes === undefined) return;
-      await this.#read(verifiedText(bytes), this.#table, this.#runs);
+      const { losses = [] } = await this.#read(verifiedText(bytes), this.#table, this.#runs);
+      this.recorder.lostServices.merge(losses);
       this.#copied = undefined;
     } catch (error) {
       this.#warn("read", error);
     }
+  }
+
+  /**
+   * Saves early for a new problem, so that a crash does not clear it. Listing the lost services
+   * also drops the old ones, even if nobody asks for the status.
+   */
+  #saveNewLosses(): void {
+    const names = this.recorder.listLostServices().map(({ Name }) => Name);
+    if (names.some((name) => !this.#reportedLosses.has(name))) void this.#save();
+    this.#reportedLosses = new Set(names);
   }
 
   async #save(): Promise<boolean> {

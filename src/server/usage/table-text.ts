@@ -9,10 +9,18 @@ import type { Row } from "./usage-table.ts";
 const FORMAT = 1;
 const ROWS_PER_LINE = 250;
 
+/**
+ * A service that has lost its last instance. `idleMs` is the time since its last lookup, or null
+ * without one. It is an age, so that the time in which the servers are down does not count.
+ */
+export type SavedLoss = readonly [name: string, lostAtWallMs: number, idleMs: number | null];
+
 export interface Summary extends KnownRuns {
   /** The run that has written the text; "" if it records nothing. */
   readonly runId: string;
   readonly nowMs: number;
+  /** Rollcall 2.0 neither writes nor reads this field. */
+  readonly losses?: readonly SavedLoss[];
 }
 
 type Tuple = readonly [string, string, string, number, string, boolean, number];
@@ -31,8 +39,8 @@ export function* encodeRows(rows: readonly Row[]): Generator<string, void> {
   }
 }
 
-export const encodeSummary = ({ runs, floorMs, runId, nowMs }: Summary): string =>
-  JSON.stringify({ format: FORMAT, runs, floorMs, runId, nowMs });
+export const encodeSummary = ({ runs, floorMs, runId, nowMs, losses }: Summary): string =>
+  JSON.stringify({ format: FORMAT, runs, floorMs, runId, nowMs, losses });
 
 /**
  * Parses the summary of a table. Its rows are parsed line by line, while the caller iterates over
@@ -45,10 +53,13 @@ export function decodeTable(text: string): { summary: Summary; lines: Iterable<r
   const summary = JSON.parse(lines.pop() ?? "") as Summary & { readonly format?: number };
   const isRun = ({ id, serverId, name, startMs, seenMs, state }: Run): boolean =>
     typesOf([id, serverId, name, startMs, seenMs, state]) === RUN_TYPES;
+  const isLoss = ([name, lostAtWallMs, idleMs]: SavedLoss): boolean =>
+    typesOf([name, lostAtWallMs, idleMs ?? 0]) === "string,number,number";
   if (
     summary.format !== FORMAT ||
     typeof summary.floorMs !== "number" ||
-    !summary.runs.every(isRun)
+    !summary.runs.every(isRun) ||
+    summary.losses?.every(isLoss) === false
   ) {
     throw new Error("the usage table is incomplete or has a different format");
   }

@@ -12,6 +12,7 @@ import type { TokenResolver } from "../access/index.ts";
 import type { Store } from "../state/index.ts";
 import { ExpiringTokens } from "./expiring-tokens.ts";
 import { LostServices } from "./lost-services.ts";
+import type { SavedLoss } from "./table-text.ts";
 import { dayOf, kindAndName, MANY, RESOLUTION_MS, VISIT } from "./usage-table.ts";
 import type { LastUse, UsageTable } from "./usage-table.ts";
 
@@ -96,6 +97,12 @@ export class UsageRecorder implements UsageSink {
   /** Returns the services that have lost their last instance, and are still looked up here. */
   listLostServices(): LostService[] {
     return this.lostServices.list(() => this.#watchedLostServices());
+  }
+
+  /** Returns all lost services, with the waiting calls counted as lookups. */
+  saveLostServices(): SavedLoss[] {
+    this.listLostServices();
+    return this.lostServices.save();
   }
 
   *#watchedLostServices(): Generator<string> {

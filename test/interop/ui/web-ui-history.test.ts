@@ -358,4 +358,27 @@ describe("history in the web UI", () => {
     await page.getByText(/^Observed since .* Consul servers keep no history/).waitFor();
     expect(faults).toEqual([]);
   });
+
+  test("lists a request without key names as a possible match of the filter", async () => {
+    const Time = new Date().toISOString();
+    const Changes = [
+      { Index: 3, Time, Kind: "key", Action: "deleted", Name: "shop/", Count: 5000 },
+      { Index: 2, Time, Kind: "key", Action: "created", Name: "web/pool" },
+      { Index: 1, Time, Kind: "key", Action: "created", Name: "web/port" },
+    ];
+    const json = { Server: "s1", Since: Time, Gaps: [], Changes, Next: "" };
+    await using opened = await visit("root", "changes?filter=pool", async (page) => {
+      await page.route(/v1\/history/, (route) => route.fulfill({ json }));
+    });
+    const { page, faults } = opened;
+    const possible = page.getByRole("region", { name: "Possible matches" });
+    await possible.getByRole("row", { name: /shop\// }).waitFor();
+    expect(await possible.getByRole("row", { name: /web\// }).count()).toBe(0);
+    await look(opened, "changes-possible");
+
+    await page.getByRole("searchbox").fill("shop/db/pool");
+    await possible.waitFor({ state: "detached" });
+    await page.getByRole("row", { name: /shop\// }).waitFor();
+    expect(faults).toEqual([]);
+  });
 });

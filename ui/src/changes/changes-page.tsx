@@ -7,6 +7,7 @@ import {
   changesTitle,
   kindsOf,
   matchesLine,
+  possibleMatches,
   WINDOWS,
   type ChangeLine,
   type ChangeWindow,
@@ -103,10 +104,11 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
   const window = windowOf(queryValue("since", "1h"));
   const startMs = startOf(window);
   const { next } = shown.current;
-  const matching = useMemo(() => changeLines(shown.current, dc), [shown.current, dc]).filter(
-    (line) =>
-      line.group === "gap" || ((kind === "" || kind === line.group) && matchesLine(line, filter)),
+  const ofKind = useMemo(() => changeLines(shown.current, dc), [shown.current, dc]).filter(
+    ({ group }) => group === "gap" || kind === "" || kind === group,
   );
+  const matching = ofKind.filter((line) => line.group === "gap" || matchesLine(line, filter));
+  const possible = possibleMatches(ofKind, filter).filter(({ atMs }) => !(atMs < startMs));
   // A change without a time may belong to any time.
   const lines = matching.filter(({ atMs, index }) => !(atMs < startMs) || at === String(index));
   const earlierCount =
@@ -141,6 +143,14 @@ function ChangeList({ dc, recorded, loadOlder, isSearching }: ChangeListProps) {
         )}
         {lines.length > 0 && <ChangeTable lines={lines} changes={shown.current.changes} />}
       </div>
+      {possible.length > 0 && (
+        <section aria-label="Possible matches">
+          <h2>
+            Possible matches <small>The history has only the prefix of these keys</small>
+          </h2>
+          <ChangeTable lines={possible} changes={shown.current.changes} />
+        </section>
+      )}
       {lines.length === 0 && `${filter}${kind}` === "" && next !== "loading" && <FirstChange />}
       <p class="actions">
         {next !== "" && (

@@ -1,6 +1,6 @@
 import type { StateChange } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { authorOf, changeLines, changesTitle, matchesLine } from "./changes.ts";
+import { authorOf, changeLines, changesTitle, matchesLine, possibleMatches } from "./changes.ts";
 import { observedChanges } from "./observed-changes.ts";
 
 const change = (second: number, of: Partial<StateChange>): StateChange => ({
@@ -156,6 +156,9 @@ test("finds a key in a line that stands for many keys", () => {
   const found = (text: string) =>
     lines.filter((line) => matchesLine(line, text)).map(({ subject }) => subject);
   expect(["host", "shop/db/pool", "a/c"].map(found)).toEqual([["a/"], ["shop/"], []]);
+
+  const possible = (text: string) => possibleMatches(lines, text).map(({ subject }) => subject);
+  expect(["pool", "shop/db/pool", ""].map(possible)).toEqual([["shop/"], [], []]);
 });
 
 test.each([

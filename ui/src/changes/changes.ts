@@ -168,6 +168,15 @@ export function matchesLine(line: ChangeLine, wanted: string): boolean {
   );
 }
 
+/**
+ * Returns the lines that don't contain the search text, but may stand for a key that does. The
+ * history has only the prefix of their keys.
+ *
+ * @param wanted in lower case
+ */
+export const possibleMatches = (lines: readonly ChangeLine[], wanted: string): ChangeLine[] =>
+  lines.filter((line) => line.isPrefix && !matchesLine(line, wanted));
+
 export function changeLines(
   { changes, gaps = [], next = "" }: Pick<RecordedChanges, "changes"> & Partial<RecordedChanges>,
   dc: string,

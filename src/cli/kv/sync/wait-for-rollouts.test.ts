@@ -188,6 +188,29 @@ test("follows each service under the prefix", async () => {
   expect(output).toMatch(/worker: applied by 1 of 1\n/);
 });
 
+test("doesn't succeed if a finished service rolls back while another is still busy", async () => {
+  const { clock, first, addInstance, startSync } = await startOrders();
+  addInstance("-name=worker", "-settle=40s");
+  await clock.run(45_000);
+
+  const syncing = startSync("two", "-wait -token=root -timeout=40s");
+  await clock.run(30_000);
+  expect(first.servedMode).toBe("two");
+  first.apps.at(-1)?.exit(CRASH);
+  expect(await clock.until(syncing)).toEqual(result(1, "orders: failed at orders-9001"));
+});
+
+test("doesn't wait for a finished service that has since stopped", async () => {
+  const { clock, first, second, addInstance, startSync } = await startOrders();
+  addInstance("-name=worker", "-settle=40s");
+  await clock.run(45_000);
+
+  const syncing = startSync("two", "-wait -token=root -timeout=40s");
+  await clock.run(30_000);
+  for (const wrapper of [first, second]) wrapper.signal("SIGTERM");
+  expect(await clock.until(syncing)).toEqual(result(0, COMPLETE));
+});
+
 test("follows an app whose prefix is above that of the sync", async () => {
   const { lab, first, sync } = await startOrders();
   const place = `/repo/orders ${PREFIX}db`;

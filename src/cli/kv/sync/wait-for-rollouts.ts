@@ -85,6 +85,8 @@ interface Followed extends RolloutTarget {
   /** The most instances that have had the settings at once, so that flapping is no progress. */
   appliedCount: number;
   isDone: boolean;
+  /** Whether the rollout has been done at any time. */
+  wasDone: boolean;
 }
 
 class RolloutWait {
@@ -109,11 +111,11 @@ class RolloutWait {
     return this.rollouts.reduce((sum, { appliedCount }) => sum + appliedCount, 0);
   }
 
-  /** Reads each unfinished rollout once. */
+  /** Reads each rollout once. A finished one can still fail while the others proceed. */
   async poll(signal: AbortSignal): Promise<void> {
     try {
       if (this.rollouts.length === 0) this.rollouts = await this.#findRollouts(signal);
-      for (const followed of this.rollouts.filter(({ isDone }) => !isDone)) {
+      for (const followed of this.rollouts) {
         this.#update(followed, await this.#read(signal, (r) => this.#readRollout(r, followed)));
       }
       this.#lastError = "";
@@ -142,7 +144,8 @@ class RolloutWait {
         `No visible instance reads "${prefix}" through "rollcall run -config". If one is running, the token needs service:read on its service and node:read on all nodes`,
       );
     }
-    return targets.map((one) => ({ ...one, line: "", notes: [], appliedCount: 0, isDone: false }));
+    const initial = { line: "", notes: [], appliedCount: 0, isDone: false, wasDone: false };
+    return targets.map((one) => ({ ...one, ...initial }));
   }
 
   async #readRollout(reader: RolloutReader, target: RolloutTarget): Promise<Rollout> {
@@ -185,9 +188,13 @@ class RolloutWait {
 
     const currentCount = present.filter(({ isCurrent }) => isCurrent).length;
     followed.line = line;
-    followed.notes = notes;
+    if (instances.length > 0) followed.notes = notes;
     followed.appliedCount = Math.max(followed.appliedCount, currentCount);
-    followed.isDone = state === "applied" && failing.length === 0;
+
+    // A job that has applied the settings and ended leaves nothing to wait for.
+    const hasEnded = followed.wasDone && instances.length === 0;
+    followed.isDone = hasEnded || (state === "applied" && failing.length === 0);
+    followed.wasDone ||= followed.isDone;
   }
 
   async #read<T>(signal: AbortSignal, read: (reader: RolloutReader) => Promise<T>): Promise<T> {

@@ -4,6 +4,7 @@
  */
 import { dirname, join, posix } from "node:path";
 import { messageOf } from "../../errors/index.ts";
+import { sameBytes } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import { RunError } from "../../run/index.ts";
 import type { Settings } from "../../status/index.ts";
@@ -33,20 +34,23 @@ export class SettingsDirectory {
   }
 
   /**
-   * Replaces the files. That is not atomic, so the app must not be running.
+   * Replaces the files that differ, so that an app can restart or roll back on a full disk. That is
+   * not atomic, so the app must not be running.
    *
    * @throws {RunError}
    */
   async write({ values }: Settings): Promise<void> {
     try {
-      for (const name of await this.#readOwnFiles()) await this.#remove(name);
+      const own = await this.#readOwnFiles();
+      for (const name of own.filter((one) => !values.has(one))) await this.#remove(name);
 
       const names = [...values.keys()];
       await this.#writeManifest(names);
       for (const [name, value] of values) {
         await this.#writeFile(name, value).catch(async (error: unknown) => {
           // A path that can't be written may not be removable either, which would block a restore.
-          await this.#writeManifest(names.slice(0, names.indexOf(name)));
+          const failedAt = names.indexOf(name);
+          await this.#writeManifest(names.filter((one, at) => at < failedAt || own.includes(one)));
           throw error;
         });
       }
@@ -63,6 +67,9 @@ export class SettingsDirectory {
   async #writeFile(name: string, value: Uint8Array): Promise<void> {
     const { disk } = this.#platform;
     const path = join(this.#path, name);
+    const present = await disk.read(path);
+    if (present !== undefined && sameBytes(present, value)) return;
+
     await disk.makeDirectory(dirname(path), PRIVATE_DIRECTORY);
     await disk.replace(path, value, { mode: 0o600 });
   }

@@ -109,6 +109,16 @@ describe("a settings directory", () => {
     },
   );
 
+  test("keeps its settings for a restart or a rollback on a full disk", async () => {
+    const { disk, open } = setUp();
+    await open().write(settings({ a: "1", b: "2" }));
+    disk.capacityBytes = 0;
+    await expect(open().write(settings({ a: "1", b: "longer" }))).rejects.toThrow("cannot write");
+
+    await open().write(settings({ a: "1", b: "2" }));
+    expect(String(Buffer.from((await disk.read("/d/b")) ?? []))).toBe("2");
+  });
+
   test("must not have other files at first", async () => {
     const { disk, open } = setUp();
     await disk.makeDirectory("/d");

@@ -14,6 +14,7 @@ import { instanceDefinitionFrom } from "./instance-definition.ts";
 import { SettingsDirectory } from "./settings-directory.ts";
 import { parseStopSignal } from "./signals.ts";
 import { openAppUpstreams } from "./upstreams.ts";
+import { reserveWorkerId } from "./worker-id.ts";
 
 export const run: Command = {
   name: "run",
@@ -140,6 +141,7 @@ async function runApp(context: CommandContext): Promise<number> {
   // The default ID can contain a container's address, which may change while its volume stays.
   const instanceId = flags.text("id") || `${service.Name}-${service.Port}`;
 
+  await using _id = service.Port === 0 ? await reserveWorkerId(context, service.ID) : undefined;
   using api = await createApiClient(context, { toleratesTokenFile: true });
   await using _upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {

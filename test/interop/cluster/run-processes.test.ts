@@ -126,6 +126,18 @@ test("an app that succeeds at once, as a daemon's first process does, is no succ
   expect([code, stderr]).toEqual([1, expect.stringContaining("foreground")]);
 });
 
+test("of two workers with one ID, only one starts, until its wrapper is killed", async () => {
+  const command = commandOf(shell("echo ready; exec sleep 600"));
+  const pair = [new Program(command), new Program(command)];
+  const outcomes = () => pair.map(({ output }) => /ready|its own -id/.exec(output)?.[0]);
+  await expect.poll(() => outcomes().toSorted()).toEqual(["its own -id", "ready"]);
+
+  await pair[outcomes().indexOf("ready")]?.kill("SIGKILL");
+  const next = new Program(command);
+  await waitFor(next, "ready");
+  expect(await next.kill("SIGTERM")).toBe(0);
+});
+
 test("reports a missing executable", async () => {
   const { code, stderr } = await run(commandOf(["no-such-app"]));
   expect(stderr).toContain('exec: "no-such-app": executable file not found in $PATH');

@@ -64,8 +64,17 @@ export class AppRun {
     return this.#process.check !== undefined;
   }
 
+  /** Whether the app has ended in a way that is no crash. */
+  get hasSucceeded(): boolean {
+    const mayHavePassed = this.hasPassed || this.health === "unknown";
+    return this.end?.code === 0 && this.ageMs >= this.#options.settleMs && mayHavePassed;
+  }
+
   get status(): AppStatus {
-    if (this.end !== undefined) return { state: "ended", reason: `the app ${this.end.text}` };
+    if (this.end !== undefined) {
+      const isFinished = this.hasSucceeded && this.failingMs < RELAPSE_MS;
+      return { state: "ended", reason: `the app ${this.end.text}`, isFinished };
+    }
 
     const { health, reason, hasPassed, ageMs, failingMs } = this;
     const passingMs = this.#passingMs;

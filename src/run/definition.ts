@@ -1,5 +1,5 @@
 /** The service definition that a wrapper registers: the user's, with its checks and metadata. */
-import { hostPort } from "../platform/index.ts";
+import { hostPort, type IpAddress } from "../platform/index.ts";
 import { runCheckId } from "../status/index.ts";
 import type { RunOptions } from "./run-options.ts";
 
@@ -26,9 +26,11 @@ export interface DefinitionParts {
   readonly hasProbes: boolean;
   /** It is undefined until the agent has been asked. */
   readonly nodeAddress: string | undefined;
+  /** The address to probe instead of the app's, if any. */
+  readonly standIn: IpAddress | undefined;
 }
 
-const ownProbeId = (instanceId: string): string => `${runCheckId(instanceId)}:probe`;
+export const ownProbeId = (instanceId: string): string => `${runCheckId(instanceId)}:probe`;
 
 /** Returns the IDs of the checks that the agent runs. Those of the user's definition come first. */
 export function probeIdsOf({ service, probe }: RunOptions): readonly string[] {
@@ -57,10 +59,9 @@ export function definitionOf(options: RunOptions, parts: DefinitionParts): objec
     CheckID: ids[at],
   }));
   if (probe !== undefined) {
-    const address = hostPort({
-      host: service.Address || parts.nodeAddress || "",
-      port: service.Port,
-    });
+    const address = hostPort(
+      parts.standIn ?? { host: service.Address || parts.nodeAddress || "", port: service.Port },
+    );
     const target =
       probe.path === undefined
         ? { TCP: address }

@@ -20,6 +20,7 @@ import { Registration, type Wanted } from "./registration.ts";
 import type { AppStatus } from "./rollout/messages.ts";
 import { RELAPSE_MS } from "./rollout/rules.ts";
 import type { AppEnd, AppProcess, RunOptions } from "./run-options.ts";
+import { StandIn } from "./stand-in.ts";
 import type { StateFile } from "./state-file.ts";
 
 /** How long the killed children of the previous app may still hold its port. */
@@ -53,6 +54,7 @@ export class Instance implements Disposable {
   /** The report of the last crash, until the app is healthy again. */
   #crashReport: string | undefined;
   #run: AppRun | undefined;
+  #standIn: StandIn | undefined;
   #launching: Promise<void> | undefined;
   /** Why the instance stays out of discovery although its app may be healthy. */
   #withdrawal: string | undefined;
@@ -117,6 +119,17 @@ export class Instance implements Disposable {
     });
   }
 
+  /** Drains and stops the app if it runs. The instance stays critical until the next launch. */
+  async halt(): Promise<void> {
+    await this.#launching;
+    if (this.#run === undefined) return;
+
+    this.#isLeftToProbes = false;
+    await this.#stopApp(NO_SETTINGS_OUTPUT);
+    this.#run = undefined;
+    this.publish({ [RUN_META.version]: undefined });
+  }
+
   /**
    * Takes the instance out of discovery, drains it and stops the app. If the next wrapper might not
    * be able to register, a healthy instance stays registered, like a service without a wrapper.
@@ -161,11 +174,11 @@ export class Instance implements Disposable {
    * @returns the app's end, with the wrapper's exit code
    */
   async reportEnd(): Promise<AppEnd> {
-    const { settleMs, log } = this.#options;
+    const { log } = this.#options;
     const run = this.#run as AppRun;
     const end = await run.ended;
     log(`The app ${end.text}`);
-    if (end.code === 0 && run.ageMs >= settleMs && (run.hasPassed || run.health === "unknown")) {
+    if (run.hasSucceeded) {
       await this.#deregister();
       return end;
     }
@@ -180,7 +193,7 @@ export class Instance implements Disposable {
   }
 
   async #replaceApp(settings: Settings, saving: Promise<void> | undefined): Promise<void> {
-    const { app, prefixes, signal, log } = this.#options;
+    const { app, probe, prefixes, signal, log } = this.#options;
     const isRestart = this.#run !== undefined;
     this.#isLeftToProbes = false;
     await saving;
@@ -199,6 +212,7 @@ export class Instance implements Disposable {
     }
 
     this.#run = new AppRun(process, this.#options, () => this.#onChange());
+    this.#standIn = probe?.hasStandIn && new StandIn(this.#run, this.#file, this.#options);
     this.#withdrawal = this.#addressProblem = undefined;
     this.#loggedHealth = "unknown";
     if (prefixes.length > 0) this.publish({ [RUN_META.version]: settings.version });
@@ -252,7 +266,7 @@ export class Instance implements Disposable {
   async #deregister(): Promise<void> {
     const isDone = this.#isLeftToProbes || (this.#isDeregistered && this.#registration.isInSync);
     this.#isDeregistered = !this.#isLeftToProbes;
-    const saving = this.#file.state.crashes.length > 0 && this.#file.update({ crashes: [] });
+    const saving = this.#file.update(this.#file.state.crashes.length > 0 ? { crashes: [] } : {});
     await Promise.all([saving, isDone || this.#registration.flush()]);
   }
 
@@ -274,8 +288,9 @@ export class Instance implements Disposable {
     const isLoop = !this.#withdrawal && isCrashLoop(this.#crashes, ageMs, this.#options.settleMs);
     const crashes = isLoop ? describeCrashes(this.#crashes) : undefined;
     const meta = { ...this.#meta, [RUN_META.crashes]: crashes };
-    if (this.#isLeftToProbes) return { failure: undefined, meta, probed: run };
-    return { failure: this.#withdrawal ?? this.#findFailure(), meta, probed };
+    const standIn = this.#standIn?.target;
+    if (this.#isLeftToProbes) return { failure: undefined, meta, probed: run, standIn };
+    return { failure: this.#withdrawal ?? this.#findFailure(), meta, probed, standIn };
   }
 
   /** Returns the output of the process check, or undefined if it passes. */
@@ -293,8 +308,10 @@ export class Instance implements Disposable {
     return this.#addressProblem || (run.failingMs >= timeoutMs ? run.reason : starting);
   }
 
-  #onProbes(verdict: Verdict): void {
+  #onProbes(probes: Verdict): void {
     const run = this.#run as AppRun;
+    this.#standIn?.update(this.#registration.isInSync);
+    const verdict = this.#standIn?.judge(probes) ?? probes;
     // A worker that crashes a moment after each start would otherwise be passing most of the time.
     const isUnproven =
       !this.#hasProbes && this.#crashReport !== undefined && run.ageMs < this.#options.settleMs;
@@ -332,6 +349,7 @@ export class Instance implements Disposable {
     if (hasEndedByItself && this.#canLeaveToProbes && this.#registration.keepsPreviousToken) {
       this.#isLeftToProbes = true;
     }
+    this.#standIn?.update(this.#registration.isInSync);
     this.#registration.wake();
     this.#listener.onChange();
   }

@@ -6,11 +6,11 @@
 import type { HealthCheck } from "@rollcall/client";
 import { messageOf } from "../errors/index.ts";
 import { DRAIN_NOTICE_MS } from "../model/index.ts";
-import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
+import { alignedDelayMs, pause, waitAtMost, type IpAddress } from "../platform/index.ts";
 import { runCheckId } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";
 import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
-import { definitionOf, probeIdsOf, type Meta } from "./definition.ts";
+import { definitionOf, ownProbeId, probeIdsOf, type Meta } from "./definition.ts";
 import { LocalAgent } from "./local-agent.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
 import { Warning } from "./warning.ts";
@@ -40,6 +40,8 @@ export interface Wanted {
   readonly meta: Meta;
   /** The run that the probes test, or undefined if there should be none. */
   readonly probed: AppRun | undefined;
+  /** The address to probe instead of the app's, if any. */
+  readonly standIn: IpAddress | undefined;
 }
 
 export interface Registrant {
@@ -234,7 +236,7 @@ export class Registration implements Disposable {
 
     // The process check fails before the probes are removed, and passes only once they exist, so
     // that an instance without probes is never passing.
-    const { failure, probed } = wanted;
+    const { failure, meta, probed, standIn } = wanted;
     const isProbeMissing = this.#probesAmong(checks).length < this.#probeIds.length;
     const mayUpdate = own !== undefined && (failure !== undefined || !isProbeMissing);
     const isRenewalDue =
@@ -250,7 +252,7 @@ export class Registration implements Disposable {
     const hasProbes = probed !== undefined && this.nodeAddress !== undefined;
     const lacksProbe = hasProbes && isProbeMissing;
     const notes = own === undefined ? "" : (failure ?? "");
-    const parts = { meta: wanted.meta, notes, hasProbes, nodeAddress: this.nodeAddress };
+    const parts = { meta, notes, hasProbes, nodeAddress: this.nodeAddress, standIn };
     const identity = JSON.stringify([token, parts]);
     if (own !== undefined && !lacksProbe && stale.length === 0 && identity === this.#sent) {
       return false;
@@ -284,7 +286,10 @@ export class Registration implements Disposable {
     const run = this.#registrant.wanted()?.probed;
     const isFresh = run !== undefined && (run === this.#probed || run.ageMs >= PROBE_FRESH_MS);
     const probes = isFresh ? this.#probesAmong(checks) : [];
-    if (run !== undefined) this.#registrant.onProbes(verdictOf(probes, this.#probeIds.length));
+    if (run !== undefined) {
+      const strictId = run.hasPassed ? undefined : ownProbeId(this.#options.service.ID);
+      this.#registrant.onProbes(verdictOf(probes, this.#probeIds.length, strictId));
+    }
 
     const prefix = `${runCheckId(this.#options.service.ID)}:`;
     const isProbe = (id: string) => id.startsWith(prefix) || this.#probeIds.includes(id);
@@ -296,9 +301,21 @@ export class Registration implements Disposable {
   }
 }
 
-/** A critical probe without output has not run yet. A warning keeps an instance in lookups. */
-function verdictOf(probes: readonly HealthCheck[], expectedCount: number): Verdict {
-  const critical = probes.filter(({ Status }) => Status === "critical");
+/**
+ * A critical probe without output has not run yet. A warning keeps an instance in lookups.
+ *
+ * @param strictId a probe whose warning counts as a failure. The agent warns about the status 429,
+ *   and settings that make an app refuse every request must not pass their trial
+ */
+function verdictOf(
+  probes: readonly HealthCheck[],
+  expectedCount: number,
+  strictId: string | undefined,
+): Verdict {
+  const critical = probes.filter(
+    ({ CheckID, Status }) =>
+      Status === "critical" || (Status === "warning" && CheckID === strictId),
+  );
   const output = critical.find(({ Output }) => Output !== "")?.Output;
 
   // The reason goes into notifications, so it leaves out the body, which can show the settings.

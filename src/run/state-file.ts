@@ -7,6 +7,7 @@ import { messageOf } from "../errors/index.ts";
 import { parseSecretFile, SerialQueue, waitAtMost, withChecksum } from "../platform/index.ts";
 import { formatPrefixes } from "../status/index.ts";
 import type { Crash } from "./crashes.ts";
+import type { Origin } from "./rollout/origin.ts";
 import type { Progress } from "./rollout/progress.ts";
 import type { RunOptions } from "./run-options.ts";
 import { Warning } from "./warning.ts";
@@ -19,6 +20,10 @@ export interface SavedState {
   readonly progress: Progress;
   /** The recent crashes, oldest first. */
   readonly crashes: readonly Crash[];
+  /** The cluster to which `progress` belongs, if that is known. */
+  readonly origin?: Origin | undefined;
+  /** The port of the last `StandIn`. */
+  readonly standInPort?: number | undefined;
 }
 
 type Stored = SavedState & Readonly<{ format: number; prefixes: string }>;
@@ -51,7 +56,8 @@ export class StateFile {
 
       const stored = decode(bytes);
       const progress = stored.prefixes === formatPrefixes(prefixes) ? stored.progress : {};
-      this.state = this.#written = { progress, crashes: stored.crashes };
+      const { crashes, origin, standInPort } = stored;
+      this.state = this.#written = { progress, crashes, origin, standInPort };
     } catch (error) {
       log(`Warning: ignoring ${path}: ${messageOf(error)}`);
     }
@@ -59,9 +65,9 @@ export class StateFile {
 
   /** Changes the state. Resolves once the file has it, or after a short wait for the disk. */
   update(change: Partial<SavedState>): Promise<void> {
-    const { progress = this.state.progress, crashes = this.state.crashes } = change;
-    if (progress !== this.state.progress || crashes !== this.state.crashes) {
-      this.state = { progress, crashes };
+    const names = Object.keys(change) as (keyof SavedState)[];
+    if (names.some((name) => change[name] !== this.state[name])) {
+      this.state = { ...this.state, ...change };
       const writing = this.#writes.run(() => this.#write());
       this.#saving = waitAtMost(this.#options.platform.clock, DISK_WAIT_MS, writing);
     }

@@ -71,6 +71,14 @@ test.each([
   });
 });
 
+test.each([
+  ["-check-command=true", true],
+  ["-check-command=true -check=tcp", undefined],
+  ["-tag=a", undefined],
+])("with %s, the probe has a stand-in: %s", async (line, expected) => {
+  expect((await define(`-name=db -port=80 ${line}`)).probe?.hasStandIn).toBe(expected);
+});
+
 test.each(["", 'services = [{ name = "a" }, { name = "b" }]'])("refuses the file %j", (file) =>
   expect(define("-port=80", file)).rejects.toThrow("must define exactly one service"),
 );

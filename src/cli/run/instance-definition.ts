@@ -51,7 +51,10 @@ export async function instanceDefinitionFrom(context: CommandContext): Promise<I
   if (Checks.length > 0 && !flags.has("check")) return { service, probe: undefined, localHost };
 
   const sidecar = file.Connect?.SidecarService;
-  if (sidecar === undefined || Address !== "") return { service, probe: { path }, localHost };
+  if (sidecar === undefined || Address !== "") {
+    const hasStandIn = flags.has("check-command") && !flags.has("check");
+    return { service, probe: { path, ...(hasStandIn && { hasStandIn }) }, localHost };
+  }
 
   // Callers reach this app through its sidecar, so it may listen only on loopback.
   const target = hostPort({

@@ -9,8 +9,8 @@ import "./run.ts";
 
 /**
  * The values of the `mode` setting. The app exits at once with `crash`, returns 503 with `sick`,
- * exits after a second with `late-crash`, ignores its stop signal with `stubborn`, and cannot be
- * spawned with `huge`. Others are healthy.
+ * returns 429 with `busy`, exits after a second with `late-crash`, ignores its stop signal with
+ * `stubborn`, and cannot be spawned with `huge`. Others are healthy.
  */
 type Mode = string;
 
@@ -18,6 +18,8 @@ export interface SimApp {
   readonly env: ChildRequest["env"];
   /** The signals that it has received while it ran, as in "SIGTERM to tree". */
   readonly signals: string[];
+  /** How many connections it has accepted. */
+  connectionCount: number;
   isRunning: boolean;
   exit(end: ChildEnd): void;
 }
@@ -37,6 +39,8 @@ export interface WrapperOptions {
   /** Environment variables, in addition to the machine's. */
   readonly env?: Readonly<Record<string, string>>;
   readonly pid?: number;
+  /** Default: that of the machine. */
+  readonly hostname?: string;
 }
 
 function withoutOverridden(flags: readonly string[]): readonly string[] {
@@ -59,12 +63,15 @@ export class SimWrapper {
   readonly #output: { readonly stderr: string };
 
   constructor(options: WrapperOptions) {
-    const { machine, host, port, flags, pid = 2 } = options;
+    const { machine, host, port, flags, pid = 2, hostname = machine.host.hostname } = options;
     this.options = options;
     const platform = processPlatform({ life: this.#life, machine, host });
     const env = (name: string) => options.env?.[name] ?? machine.host.env(name);
     const cli = createTestHost(machine, {
-      platform: { ...platform, host: Object.assign(Object.create(machine.host), { pid, env }) },
+      platform: {
+        ...platform,
+        host: Object.assign(Object.create(machine.host), { pid, env, hostname }),
+      },
       startChild: (request) => this.#startApp(request),
       onSignal: (name, fire) => {
         this.#handlers.set(name, fire);
@@ -123,6 +130,7 @@ export class SimWrapper {
     const app: SimApp = {
       env,
       signals: [],
+      connectionCount: 0,
       isRunning: true,
       exit(end) {
         app.isRunning = false;
@@ -137,7 +145,8 @@ export class SimWrapper {
     }
     if (mode() !== "crash" && port !== 0) {
       await network.listen({ host, port }, (stream) => {
-        const status = mode() === "sick" ? 503 : 200;
+        app.connectionCount += 1;
+        const status = { sick: 503, busy: 429 }[mode()] ?? 200;
         const response = `HTTP/1.1 ${status} X\r\nContent-Length: 6\r\n\r\nsecret`;
         stream.once("data", () => stream.end(response));
       });

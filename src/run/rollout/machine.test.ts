@@ -15,7 +15,7 @@ const PEER: Peer = {
   trying: undefined,
   result: undefined,
 };
-const ENDED: AppStatus = { state: "ended", reason: "it exited" };
+const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false };
 
 /** Settings whose version is their name. */
 const settings = (version: string) => ({ ...settingsOf([]), version });

@@ -143,7 +143,8 @@ export class RolloutMachine {
 
     const { failingSince } = this.progress;
     const isDown = app.state === "ended" || (app.state === "running" && app.health === "failing");
-    const since = isPassing(app) ? undefined : (failingSince ?? (isDown ? this.#now : undefined));
+    const isWell = isPassing(app) || isFinished(app);
+    const since = isWell ? undefined : (failingSince ?? (isDown ? this.#now : undefined));
     if (since !== failingSince) this.progress = { ...this.progress, failingSince: since };
   }
 
@@ -163,7 +164,9 @@ export class RolloutMachine {
     }
 
     const update = this.#dueUpdate;
-    if (update?.notBefore === 0 && this.#keysAt !== undefined) {
+    // An app that was failing may need these settings, so the catalog alone decides for it.
+    const isSuspect = update?.hasPeerFailed === true && this.progress.failingSince === undefined;
+    if (update?.notBefore === 0 && !isSuspect && this.#keysAt !== undefined) {
       if (this.#tryAtOnce(update, read) || (read === undefined && !this.#hasWaited)) return;
     }
     this.progress = transitions.resumeProbation(this.progress);
@@ -193,6 +196,11 @@ export class RolloutMachine {
   }
 
   #watch(app: PresentApp, read: CatalogRead): void {
+    // Some workers exit after a number of jobs, and may never run for a whole probation.
+    if (isFinished(app) && this.progress.trial !== undefined) {
+      this.progress = transitions.endProbation(this.progress);
+    }
+
     const isFailing = this.#isFailing(app);
     if (isFailing && this.progress.trial !== undefined) return this.#goBack(app.reason);
 
@@ -258,7 +266,8 @@ export class RolloutMachine {
     this.#readIfDue();
   }
 
-  #findObstacle({ revision, failureCount }: Update, view: rules.CatalogView) {
+  #findObstacle(update: Update, view: rules.CatalogView) {
+    const { revision, failureCount, hasPeerFailed } = update;
     const recentMs = Math.max(rules.OTHER_CLAIMS_MS, turnMsOf(this.#timings));
     const obstacle = rules.findObstacle(view, {
       revision,
@@ -267,10 +276,15 @@ export class RolloutMachine {
       isAlone: this.#queue.isAlone(this.#now),
     });
     this.#queue.noteObstacle(obstacle, this.#now);
+
+    if (obstacle !== undefined && obstacle.kind !== "blocked" && !hasPeerFailed) {
+      this.progress = { ...this.progress, target: { ...update, hasPeerFailed: true } };
+    }
     return obstacle;
   }
 
   #beginTrial(settings: Settings, isTurn: boolean): void {
+    if (this.#phase.name === "starting") this.progress = transitions.keepRunning(this.progress);
     this.progress = transitions.beginTrial(this.progress, settings, isTurn);
     this.#phase = { name: "trial" };
     this.#queue.noteObstacle(undefined, this.#now);
@@ -375,6 +389,8 @@ type PresentApp = Exclude<AppStatus, { state: "absent" }>;
 
 /** The response that has just arrived, if this step's input is one. */
 type CatalogRead = Extract<Input, { kind: "catalog" }> | undefined;
+
+const isFinished = (app: AppStatus): boolean => app.state === "ended" && app.isFinished;
 
 const isPassing = (app: AppStatus): app is RunningApp & { health: "passing" } =>
   app.state === "running" && app.health === "passing";

@@ -6,7 +6,8 @@ import type { CatalogView } from "./rules.ts";
 /** The app at one moment. It is `absent` before its first start, and while it is being replaced. */
 export type AppStatus =
   | Readonly<{ state: "absent" }>
-  | Readonly<{ state: "ended"; reason: string }>
+  /** An app `isFinished` if it has exited with 0 while it was healthy. */
+  | Readonly<{ state: "ended"; reason: string; isFinished: boolean }>
   | RunningApp;
 
 export type RunningApp = Readonly<{

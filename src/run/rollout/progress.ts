@@ -56,6 +56,8 @@ export interface Target extends Keys {
   readonly pauseMs: number;
   /** When the next trial may begin; 0 if there has been none. */
   readonly notBefore: number;
+  /** Whether a peer has reported a failure, which the catalog loses while that peer restarts. */
+  readonly hasPeerFailed?: boolean;
   readonly result?: Omit<Result, "revision"> | undefined;
 }
 
@@ -84,6 +86,16 @@ export function beginTrial(progress: Progress, settings: Settings, isTurn: boole
   const revision = isSame(settings, target?.settings) ? target?.revision : undefined;
   const trial = { revision, counts: isTurn, hasPassed: false };
   return { ...progress, trial, running: settings, previous: isTurn ? running : previous };
+}
+
+/**
+ * Makes the saved settings those to return to, if an orderly stop has interrupted their probation.
+ * The good ones can have a password that has been revoked since.
+ */
+export function keepRunning(progress: Progress): Progress {
+  const { good, running } = progress;
+  if (good === undefined || isSame(good, running)) return progress;
+  return { ...progress, previous: running };
 }
 
 /** Starts the probation. An instance's first settings skip it: there is nothing to return to. */

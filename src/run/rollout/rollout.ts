@@ -1,6 +1,6 @@
 /** Drives the rollout's state machine: feeds it the keys, the catalog and the app, and obeys it. */
 import { messageOf } from "../../errors/index.ts";
-import { alignedDelayMs } from "../../platform/index.ts";
+import { alignedDelayMs, pause, SerialQueue } from "../../platform/index.ts";
 import { formatClaim, formatProblem, formatResult, RUN_META } from "../../status/index.ts";
 import type { AgentApi } from "../agent-api.ts";
 import type { Instance } from "../instance.ts";
@@ -10,6 +10,8 @@ import { Warning } from "../warning.ts";
 import { followKeys } from "./follow-keys.ts";
 import { RolloutMachine } from "./machine.ts";
 import type { Effect, Input } from "./messages.ts";
+import { isForeign, readOrigin } from "./origin.ts";
+import type { Progress } from "./progress.ts";
 import { instanceNameOf, readCatalog } from "./read-catalog.ts";
 
 const TICK_MS = 1000;
@@ -26,25 +28,29 @@ interface Parts {
 export class Rollout {
   readonly #parts: Parts;
   readonly #options: RunOptions;
-  readonly #machine: RolloutMachine;
+  #machine: RolloutMachine;
   /** Converts the monotonic clock to milliseconds since 1970. */
   readonly #epochMs: number;
   readonly #faultWarning: Warning;
   readonly #problemWarning: Warning;
+  /** Holds back the keys while the origin of the saved settings is being checked. */
+  readonly #reads = new SerialQueue();
+  #hasLaunched = false;
   #timer: Disposable | undefined;
 
   constructor(parts: Parts, options: RunOptions) {
-    const { clock, random } = options.platform;
+    const { clock } = options.platform;
     const { progress } = parts.file.state;
     this.#parts = parts;
     this.#options = options;
     this.#epochMs = clock.wallMs() - clock.now();
-    this.#machine = new RolloutMachine(progress, options, () => random.float(), this.#now);
+    this.#machine = this.#createMachine(progress);
     this.#faultWarning = new Warning(options.log);
     this.#problemWarning = new Warning(options.log);
 
     const acceptsStale = progress.running === undefined;
-    followKeys({ api: parts.api, acceptsStale, onInput: (input) => this.step(input) }, options);
+    void this.#confirmOrigin();
+    followKeys({ api: parts.api, acceptsStale, onInput: (input) => this.#onKeys(input) }, options);
     options.signal.addEventListener("abort", () => this.#timer?.[Symbol.dispose]());
     this.step({ kind: "tick" });
   }
@@ -84,6 +90,47 @@ export class Rollout {
     return this.#epochMs + this.#options.platform.clock.now();
   }
 
+  #createMachine(progress: Progress): RolloutMachine {
+    const { random } = this.#options.platform;
+    return new RolloutMachine(progress, this.#options, () => random.float(), this.#now);
+  }
+
+  #onKeys(input: Input): void {
+    void this.#reads.run(() => this.#checkOrigin().then(() => this.step(input)));
+  }
+
+  /** Checks saved settings at the start. It keeps trying if they come from another machine. */
+  async #confirmOrigin(): Promise<void> {
+    const { file } = this.#parts;
+    const { platform, signal } = this.#options;
+
+    while (file.state.origin !== undefined && !signal.aborted) {
+      await this.#reads.run(() => this.#checkOrigin());
+      if (file.state.origin.hostname === platform.host.hostname) return;
+      await pause(platform.clock, TICK_MS, signal);
+    }
+  }
+
+  /** Saves the agent's cluster, and starts over if the settings belong to another one. */
+  async #checkOrigin(): Promise<void> {
+    const { api, file, instance } = this.#parts;
+    const { signal, log } = this.#options;
+    const saved = file.state.origin;
+    const origin = await readOrigin(api, saved, this.#options);
+    if (origin === undefined || signal.aborted) return;
+    if (JSON.stringify(origin) === JSON.stringify(saved)) return;
+
+    if (saved === undefined || !isForeign(saved, origin, this.#hasLaunched)) {
+      void file.update({ origin });
+      return;
+    }
+
+    log("Warning: discarding the saved settings, because they come from another cluster");
+    this.#machine = this.#createMachine({});
+    void file.update({ origin, progress: this.#machine.progress });
+    await instance.halt();
+  }
+
   #publish(): void {
     const { instance } = this.#parts;
     const { trying, result, problem } = this.#machine.published;
@@ -103,6 +150,7 @@ export class Rollout {
 
   #carryOut(effect: Effect, saving: Promise<void>): void {
     const { instance, onExit } = this.#parts;
+    this.#hasLaunched ||= effect.kind === "launch";
     if (effect.kind === "launch") instance.launch(effect.settings, saving);
     if (effect.kind === "read-catalog") void this.#readCatalog();
     if (effect.kind === "exit") onExit();

@@ -59,6 +59,20 @@ describe("a running instance", () => {
     expect(await statuses(cluster)).toEqual(["passing"]);
   });
 
+  test("stays in lookups with the status 429, but can't pass a trial with it", async () => {
+    await using cluster = await startOrdersCluster();
+    const wrapper = await startOne(cluster);
+    wrapper.interpret = () => "busy";
+    await cluster.clock.run(5000);
+    expect((await cluster.processCheck())?.Status).toBe("passing");
+
+    wrapper.interpret = (mode) => mode;
+    await cluster.clock.run(5000);
+    await cluster.set("mode", "busy");
+    await cluster.clock.run(15_000);
+    expect(wrapper.modes).toEqual(["v1", "busy", "v1"]);
+  });
+
   test("stays critical while its app is slow to become healthy", async () => {
     await using cluster = await startOrdersCluster();
     const wrapper = cluster.start();
@@ -354,14 +368,17 @@ describe("a wrapper leaves another registration alone", () => {
 
   test.each([
     ["another port", undefined],
-    ["a running worker", 0],
+    ["a worker in another container", 0],
   ])("if its ID belongs to %s, also when it stops", async (_, port) => {
     await using cluster = await startOrdersCluster();
     const options = { flags: ["-id=same"], ...(port === 0 && { port }) };
     await startOne(cluster, options);
     const before = await cluster.instances();
 
-    const second = await startOne(cluster, options);
+    // Simulated containers share their sockets, so this one has another name for the agent.
+    cluster.world.network.addName("agent.test", cluster.clients[0]!.host);
+    const flags = [...options.flags, "-http-addr=agent.test:8500"];
+    const second = await startOne(cluster, { ...options, flags });
     await cluster.clock.run(60_000);
     second.signal("SIGTERM");
     await cluster.clock.run(3000);

@@ -86,3 +86,22 @@ test.each([
     expect(growthPercentOf({ ...state, isLightClient: true })).toBe(percent);
   },
 );
+
+test.each([
+  // seconds without a full collection, heap in MB, CPU time in ms, growth in percent
+  [59, 80, 0, 50],
+  [60, 80, 0, 10],
+  [60, 40, 0, 10],
+  // The collection itself makes an interval busy.
+  [60, 80, 499, 10],
+  [60, 80, 500, 100],
+  // Collections of a large heap are long pauses.
+  [60, 200, 0, 100],
+])(
+  "after %i s without a collection, a heap of %i MB with %i ms of CPU time grows by %i percent",
+  (uncollectedSeconds, usedMb, cpuMs, percent) => {
+    const sizes = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: 4096 * MB };
+    const state = { ...sizes, cpuMs, hasSmallQuota: false, uncollectedSeconds };
+    expect(growthPercentOf(state)).toBe(percent);
+  },
+);

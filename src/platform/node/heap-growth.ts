@@ -49,6 +49,12 @@ const GROWTH_END_RATIO = 0.7;
  */
 const GROWTH_MIN_PERCENT = 10;
 /**
+ * A heap that has had no full collection for this long fills slowly, and gets only the least
+ * growth. Under light churn, an agent would otherwise gather up to 35 MB of garbage over eight
+ * minutes.
+ */
+const SLOW_HEAP_SECONDS = 60;
+/**
  * The growth under a small CPU quota, however light the load is. A full collection needs the quota
  * of a whole second, and V8 would start one after each 4 to 14 MB. In 25 minutes, three servers had
  * 4 collections instead of 20.
@@ -73,6 +79,8 @@ export interface HeapState {
   readonly hasSmallQuota: boolean;
   /** Whether the process is a client agent that has never been under a lasting load. */
   readonly isLightClient?: boolean;
+  /** The time since the last full collection; absent means 0. */
+  readonly uncollectedSeconds?: number;
 }
 
 /** Returns the growth until the next full collection; 0 leaves it to V8. */
@@ -90,6 +98,9 @@ export function growthPercentOf(state: HeapState): number {
     const factor = Math.ceil(SMALL_QUOTA_GROWTH_BYTES / usedBytes);
     return 100 * Math.min(factor, factorMax, SMALL_QUOTA_FACTOR_MAX);
   }
+
+  const { uncollectedSeconds = 0 } = state;
+  if (uncollectedSeconds >= SLOW_HEAP_SECONDS && cpuMs < FULL_LOAD_MS) return GROWTH_MIN_PERCENT;
 
   if (cpuMs <= BUSY_MS && usedBytes <= SMALL_HEAP_BYTES) {
     return state.isLightClient === true

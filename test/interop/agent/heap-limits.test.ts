@@ -84,6 +84,37 @@ test("the buffers of a busy process with a small heap do not triple between coll
   expect(Number(stdout)).toBeLessThan(2100);
 });
 
+/** Prints the growth of a client agent's heap in percent, at times around a full collection. */
+const COLLECT_RARELY = `
+  const { adaptHeapToLoad, adaptV8ToAgent } = require(process.argv[1]);
+  adaptV8ToAgent({ isServer: false, budgetBytes: 0 });
+  process.cpuUsage = () => ({ user: 10_000, system: 0 });
+  let percent;
+  require("node:v8").setFlagsFromString = (flag) => {
+    percent = /growing-percent=(.*)/.exec(flag)?.[1] ?? percent;
+  };
+  function printAfter(seconds) {
+    for (let second = 0; second < seconds; second += 1) adaptHeapToLoad();
+    process.stdout.write(percent + " ");
+  }
+
+  const kept = Array.from({ length: 100 }, () => Array(6000).fill(0));
+  gc();
+  gc();
+  printAfter(50);
+  printAfter(20);
+  kept.length = 0;
+  gc();
+  printAfter(50);
+  printAfter(20);
+`;
+
+test("a heap may grow less once it has gone a minute without a full collection", async () => {
+  const flags = ["--expose-gc", "--single-threaded-gc"];
+  const { stdout, stderr } = await run([AGENT_NODE, ...flags, "-e", COLLECT_RARELY, MODULE]);
+  expect({ stdout, stderr }).toEqual({ stdout: "60 10 60 10 ", stderr: "" });
+});
+
 /** Drops 300 buffers of 1 MiB in a container of 256 MiB, and prints the largest total in MiB. */
 const DROP_BUFFERS = `
   process.constrainedMemory = () => 256 * 2 ** 20;

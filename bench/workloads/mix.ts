@@ -23,11 +23,6 @@ const firstRows = {
   "mix-client-memory": row("Memory of a client agent", "MB"),
 };
 const rows = { ...firstRows, ...warmRowsOf(firstRows) };
-/** The rows that only results of version 2.0 have. They stay on the page until the next run. */
-const earlierRows = {
-  "mix-p50": delayRow("From a change to its last watcher, median"),
-  "mix-p99": delayRow("From a change to its last watcher, p99"),
-};
 
 export const mixWorkload: Comparison<MixSettings> = {
   name: "mix",
@@ -37,7 +32,7 @@ export const mixWorkload: Comparison<MixSettings> = {
   settings: DEFAULT_SETTINGS,
   fullRounds: 3,
   limitSeconds: 2400,
-  rows: { ...rows, ...earlierRows, ...warmRowsOf(earlierRows) },
+  rows,
   async run({ products, rounds, directory, settings, inOrder, record, fail }) {
     for (let round = 1; round <= rounds; round += 1) {
       await atSameTime(inOrder(round, products), async ({ name, command }, schedule) => {

@@ -365,7 +365,7 @@ for (const implementation of ["rollcall", "consul-1.8"] as const) {
     });
 
     test("creates and deletes a peering", async () => {
-      await using others = await startCluster({ datacenter: "other" });
+      await using others = await startCluster({ dc: "other" });
       const other = new Client(`${others.agent("other-s1").address}:8500`);
       expect(await client.peering.get("east")).toBeUndefined();
       const PeeringToken = await client.peering.generateToken({ PeerName: "east" });

@@ -91,7 +91,7 @@ test("with 10,000 instances and 10 changes a second, both cost at most 3 % of a 
   const flags = ['-hcl=telemetry { prometheus_retention_time = "1m" disable_hostname = true }'];
   const metric = "-hcl=telemetry { service_health = true }";
   const notify = `-hcl=notify { receiver "ops" { url = "http://${address}:8080/" level = "warning" after = "5s" } }`;
-  await using plain = await startCluster({ servers: 2, bootstrap: "first", flags });
+  await using plain = await startCluster("s1 s2", { bootstrap: "first", flags });
   await using alerting = await startCluster({
     servers: [{}, { flags: [notify] }],
     bootstrap: "first",

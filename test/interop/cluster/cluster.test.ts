@@ -19,7 +19,7 @@ const KILLS = Number(process.env["SIZE"] ?? (IS_FULL_SIZE ? 30 : 5));
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await startStableCluster({ servers: NAMES.length });
+  cluster = await startStableCluster(NAMES.join(" "));
 });
 
 test("three servers that start together elect one leader", async () => {
@@ -100,7 +100,7 @@ test.concurrent(
 );
 
 test.concurrent("without a quorum, serves stale reads, and rejects others with the number of reachable voters", async () => {
-  await using own = await startStableCluster({ servers: NAMES.length });
+  await using own = await startStableCluster(NAMES.join(" "));
   const remaining = own.agent("s1");
   await put(remaining, "/v1/kv/from/s1", "x");
   const readStale = async () => (await remaining.request("/v1/kv/from/s1?raw&stale")).body;
@@ -123,7 +123,7 @@ test.concurrent(
   "a server that restarts with another address is a voter again",
   { tags: "nightly" },
   async () => {
-    await using own = await startStableCluster({ servers: NAMES.length });
+    await using own = await startStableCluster(NAMES.join(" "));
     const moved = own.agent("s3");
     await moved.kill("SIGKILL");
     moved.start({ address: nextAddress() });
@@ -139,7 +139,7 @@ test.concurrent(
 );
 
 test.concurrent("a leader that leaves transfers leadership, and is removed from the voters", async () => {
-  await using own = await startStableCluster({ servers: NAMES.length });
+  await using own = await startStableCluster(NAMES.join(" "));
   const leader = await own.waitForLeader();
   await put(leader, "/v1/agent/leave");
   await leader.kill("SIGKILL");

@@ -34,7 +34,7 @@ async function expectKeys(server: AgentProcess, prefix: string, keys: string[]):
 }
 
 test("a follower with a truncated log does not elect a leader that lacks acknowledged writes", async () => {
-  await using cluster = await startStableCluster({ servers: 3 });
+  await using cluster = await startStableCluster("s1 s2 s3");
   const [leader, damaged, behind] = await serversByRole(cluster);
   await behind.kill("SIGKILL");
   const keys = await putKeys(leader, "key", 200);
@@ -53,7 +53,7 @@ test("a follower with a truncated log does not elect a leader that lacks acknowl
 describe("with frequent snapshots and a short log", () => {
   let cluster: Cluster;
   beforeAll(async () => {
-    cluster = await startStableCluster({ servers: 3, flags: SHORT_LOG });
+    cluster = await startStableCluster("s1 s2 s3", { flags: SHORT_LOG });
     await putKeys(await cluster.waitForLeader(), "first", 20);
     await Promise.all(cluster.servers.map(waitForSnapshot));
   });

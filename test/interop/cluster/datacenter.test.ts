@@ -15,7 +15,7 @@ let owner: AgentProcess;
 let peer: AgentProcess;
 
 beforeAll(async () => {
-  cluster = await startStableCluster({ servers: 3, clients: 5 });
+  cluster = await startStableCluster("s1 s2 s3 c1 c2 c3 c4 c5");
   owner = cluster.agent("c1");
   peer = cluster.agent("c2");
 });

@@ -49,7 +49,7 @@ async function registerDb(agent: AgentProcess, Address: string): Promise<void> {
 }
 
 test("a leader with a hung disk hands over, and catches up when the disk works again", async () => {
-  await using cluster = await startStableCluster({ servers: 3 });
+  await using cluster = await startStableCluster("s1 s2 s3");
   const [hung, follower] = await serversByRole(cluster);
   {
     await using _hang = await hangDisk(hung);
@@ -65,7 +65,7 @@ test("a leader with a hung disk hands over, and catches up when the disk works a
 });
 
 test("a follower with a hung disk is unhealthy, returns no old address, and stops at a signal", async () => {
-  await using cluster = await startStableCluster({ servers: 3 });
+  await using cluster = await startStableCluster("s1 s2 s3");
   const [leader, hung] = await serversByRole(cluster);
   await registerDb(leader, "192.0.2.1");
   await expect.poll(() => resolveDb(hung)).toEqual(["192.0.2.1"]);
@@ -82,7 +82,7 @@ test("a follower with a hung disk is unhealthy, returns no old address, and stop
 });
 
 test("a client agent with a hung disk keeps its checks, DNS, gossip and threads, and leaves at a signal", async () => {
-  await using cluster = await startStableCluster({ clients: 1 });
+  await using cluster = await startStableCluster("s1 c1");
   const [server, client] = cluster.agents as [AgentProcess, AgentProcess];
   await put(server, "/v1/kv/large", "0".repeat(400_000));
   await using _hang = await hangDisk(client);

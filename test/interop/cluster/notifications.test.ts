@@ -129,7 +129,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       token: ROOT,
     });
     await using dc2 = await startCluster({
-      datacenter: "dc2",
+      dc: "dc2",
       joinWan: dc1,
       flags: [secureFlag(directory, "dc2")],
       token: ROOT,

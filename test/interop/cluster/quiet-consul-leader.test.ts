@@ -18,7 +18,7 @@ for (const implementation of ["consul-1.16", "consul-1.8"] as const) {
   test.concurrent(title, { tags: tagsOf(implementation) }, async () => {
     await using cluster = await startCluster({
       servers: [implementation, { flags: [NOTIFY] }],
-      clients: 1,
+      clients: ["rollcall"],
       bootstrap: "first",
     });
     const [, sender] = cluster.servers;

@@ -132,7 +132,7 @@ test("a watcher misses no healthy instance while all client agents restart", LON
 });
 
 test("the quorum holds while all servers reboot, each for a minute", LONG, async () => {
-  await using cluster = await startCluster({ servers: 3, serverFlags: [DEFAULT_TIMEOUTS] });
+  await using cluster = await startCluster("s1 s2 s3", { serverFlags: [DEFAULT_TIMEOUTS] });
   for (const server of cluster.servers) {
     await server.kill("SIGTERM");
     const stoppedAt = performance.now();

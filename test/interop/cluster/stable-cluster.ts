@@ -1,11 +1,11 @@
 /** Starts clusters whose leader, voters and gossip do not depend on the speed of the machine. */
+import { optionsOf, type ClusterArguments } from "../harness/cluster.ts";
 import {
   eventually,
   fetchRaftServers,
   startCluster,
   type AgentProcess,
   type Cluster,
-  type ClusterOptions,
   type HttpResponse,
 } from "../harness/index.ts";
 
@@ -26,7 +26,8 @@ export const STABLE_FLAGS = [
 ];
 
 /** Starts a cluster with `STABLE_FLAGS`, and waits until it is healthy. */
-export async function startStableCluster(options: ClusterOptions): Promise<Cluster> {
+export async function startStableCluster(...args: ClusterArguments): Promise<Cluster> {
+  const options = optionsOf(...args);
   const flags = [...STABLE_FLAGS, ...(options.flags ?? [])];
   const cluster = await startCluster({ ...options, flags });
   await waitUntilHealthy(cluster);

@@ -188,7 +188,7 @@ test(
   async () => {
     const command = [await buildPreviousRelease()];
     const flags = [...STABLE_FLAGS, SETTINGS];
-    await using cluster = new Cluster({ servers: 1, flags, token: TOKEN });
+    await using cluster = new Cluster("s1", { flags, token: TOKEN });
     const leader = cluster.agent("s1");
     await readWhenAvailable(leader.address, "/v1/acl/token/self");
     const previous = cluster.addServer({ command });

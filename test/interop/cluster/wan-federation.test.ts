@@ -61,7 +61,7 @@ async function startDatacenter(datacenter: DatacenterName): Promise<void> {
     ),
   };
   clusters[datacenter] = await startStableCluster({
-    datacenter,
+    dc: datacenter,
     servers: servers.map((name, i) => ({ name, implementation, ...(i === 0 && first) })),
     clients: [{ name: `c-${datacenter}`, implementation }],
     // The timeout of keyring operations is 16 gossip intervals.

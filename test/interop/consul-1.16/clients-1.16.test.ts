@@ -98,7 +98,7 @@ describe.each([
       });
       const far = await startCluster({
         servers: [servers],
-        datacenter: "dc2",
+        dc: "dc2",
         joinWan: cluster,
         flags: [secure(certificates.files("server", "dc2"), `replication = "${ROOT}"`)],
       });

@@ -83,7 +83,7 @@ async function collectMetrics(implementation: Implementation) {
     ...common,
     servers: [implementation, implementation],
     clients: [implementation],
-    datacenter: "dc2",
+    dc: "dc2",
     joinWan: dc1,
   });
   const send = (name: string, path: string, body?: object) =>

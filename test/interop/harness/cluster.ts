@@ -5,31 +5,45 @@
 import { nextAddress } from "./addresses.ts";
 import { AgentProcess, type AgentOptions, type Implementation } from "./agent-process.ts";
 import { eventually } from "./programs.ts";
+import { flagsOf, parseLayout, Starter, type Joins, type Place, type Plan } from "./starter.ts";
 
-/** A number of Rollcall agents, or one item for each agent. */
-type Agents = number | readonly (Implementation | AgentOptions)[];
+/** An agent of a cluster. */
+type ClusterAgent = AgentOptions & Joins;
 
-export interface ClusterOptions {
-  /** Default: 1. Their default names are s1, s2 … */
-  readonly servers?: Agents;
-  /** Default: 0. Their default names are c1, c2 … */
-  readonly clients?: Agents;
+export interface ClusterOptions extends Pick<Plan, "peers"> {
+  /**
+   * One item for each server, in place of a layout, if the agents differ. Default: one Rollcall
+   * server. Their default names are s1, s2 …
+   */
+  readonly servers?: readonly (Implementation | ClusterAgent)[];
+  /** Default: none. Their default names are c1, c2 … */
+  readonly clients?: readonly (Implementation | ClusterAgent)[];
   /** Default: dc1. Other datacenters are part of the default names: dc2-s1. */
-  readonly datacenter?: string;
+  readonly dc?: string;
+  /** Whether the only server runs with `-dev`. */
+  readonly isDev?: boolean;
   /** Flags of all agents. */
   readonly flags?: readonly string[];
   readonly serverFlags?: readonly string[];
   readonly clientFlags?: readonly string[];
   /** The token of `AgentProcess.request`. With ACLs, waiting for voters needs `operator:read`. */
   readonly token?: string;
-  /** The servers join the WAN pool of this cluster. */
-  readonly joinWan?: Cluster;
+  /** The servers join the WAN pool of this cluster, or of the servers at these addresses. */
+  readonly joinWan?: Cluster | readonly string[];
   /**
    * `together` (default): the servers elect one of them, and all are voters at once. `first`: the
    * first server leads. Autopilot promotes the others later: see `waitForVoters`.
    */
   readonly bootstrap?: "together" | "first";
 }
+
+/** A layout such as `s1 s2 s3 c1` with options, or options that list the agents. */
+export type ClusterArguments =
+  | [layout: string, options?: Omit<ClusterOptions, "servers" | "clients">]
+  | [options?: ClusterOptions];
+
+export const optionsOf = (...[first = {}, options]: ClusterArguments): ClusterOptions =>
+  typeof first === "string" ? { ...parseLayout(first), ...options } : first;
 
 export interface RaftServer {
   readonly ID: string;
@@ -40,59 +54,44 @@ export interface RaftServer {
 }
 
 /** Starts a cluster, and waits until all its agents report the same leader. */
-export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = new Cluster(options);
+export async function startCluster(...args: ClusterArguments): Promise<Cluster> {
+  const cluster = new Cluster(...args);
   await cluster.waitForLeader();
   return cluster;
 }
 
 /** Starts its agents at its creation, and waits for nothing. Most tests use `startCluster`. */
-export class Cluster implements AsyncDisposable {
-  /** In the order of their creation, including stopped ones. */
-  readonly servers: AgentProcess[] = [];
-  readonly clients: AgentProcess[] = [];
+export class Cluster extends Starter<AgentProcess, ClusterAgent> {
   readonly #options: ClusterOptions;
-  readonly #joinAddresses: string[];
 
-  constructor(options: ClusterOptions = {}) {
-    this.#options = options;
-    const servers = toList(options.servers ?? 1).map((it) => ({ address: nextAddress(), ...it }));
-    this.#joinAddresses = servers.map(({ address }) => address);
-    for (const [i, server] of servers.entries()) {
-      if (options.bootstrap !== "first") this.#addServer(server, servers.length);
-      else this.#addServer(server, i === 0 ? 1 : 0);
-    }
-    for (const client of toList(options.clients ?? 0)) this.addClient(client);
+  constructor(...args: ClusterArguments) {
+    super();
+    this.#options = optionsOf(...args);
+    const { servers = [{}], clients = [], bootstrap, isDev } = this.#options;
+    const bootstrapCount = bootstrap === "first" ? 1 : servers.length;
+    const layout = { servers: servers.map(toOptions), clients: clients.map(toOptions) };
+    this.add(layout, this.#plan(isDev ? 0 : bootstrapCount));
   }
 
-  get agents(): readonly AgentProcess[] {
-    return [...this.servers, ...this.clients];
-  }
   get runningServers(): readonly AgentProcess[] {
     return this.servers.filter(({ isRunning }) => isRunning);
   }
 
   /**
-   * Returns the newest agent with this name or address.
+   * Starts a server that joins the others.
    *
-   * @throws {Error} if there is none
+   * @param expectedCount the number of servers that elect the first leader; 0 for a server that
+   *   joins later
    */
-  agent(nameOrAddress: string): AgentProcess {
-    const found = this.agents.findLast((it) => [it.name, it.address].includes(nameOrAddress));
-    if (found === undefined) throw new Error(`the cluster has no agent ${nameOrAddress}`);
-    return found;
-  }
-
-  /** Starts a server that joins the others. */
-  addServer(server: Implementation | AgentOptions = {}): AgentProcess {
-    const agent = this.#addServer(toOptions(server), 0);
-    this.#joinAddresses.push(agent.address);
-    return agent;
+  addServer(server: Implementation | ClusterAgent = {}, expectedCount = 0): AgentProcess {
+    this.add({ servers: [toOptions(server)] }, this.#plan(expectedCount));
+    return this.servers.at(-1)!;
   }
 
   /** Starts a client agent that joins the servers. */
-  addClient(client: Implementation | AgentOptions = {}): AgentProcess {
-    return this.#add("client", toOptions(client), this.#options.clientFlags ?? []);
+  addClient(client: Implementation | ClusterAgent = {}): AgentProcess {
+    this.add({ clients: [toOptions(client)] }, this.#plan(0));
+    return this.clients.at(-1)!;
   }
 
   /**
@@ -127,37 +126,22 @@ export class Cluster implements AsyncDisposable {
     );
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.agents.map((agent) => agent.kill("SIGKILL")));
-  }
-
-  /**
-   * @param expectedCount the number of servers that elect the first leader; 0 for a server that
-   *   joins later
-   */
-  #addServer(server: AgentOptions, expectedCount: number): AgentProcess {
-    const { joinWan, serverFlags = [] } = this.#options;
-    return this.#add("server", server, [
-      ...(expectedCount > 0 ? [`-bootstrap-expect=${expectedCount}`] : []),
-      ...(joinWan?.servers.map(({ address }) => `-retry-join-wan=${address}`) ?? []),
-      ...serverFlags,
-    ]);
-  }
-
-  #add(role: "server" | "client", options: AgentOptions, flags: readonly string[]): AgentProcess {
-    const { datacenter = "dc1", token } = this.#options;
-    const list = role === "server" ? this.servers : this.clients;
-    const name = `${datacenter === "dc1" ? "" : `${datacenter}-`}${role[0]}${list.length + 1}`;
-    // An agent that joins itself stops trying, and stays alone if the others start later.
-    const others = this.#joinAddresses.filter((address) => address !== options.address);
-    const agent = new AgentProcess(role, { name, ...(token && { token }), ...options }, [
-      `-datacenter=${datacenter}`,
-      ...others.map((address) => `-retry-join=${address}`),
-      ...(this.#options.flags ?? []),
+  protected create(place: Place, spec: ClusterAgent): AgentProcess {
+    const { name, role, address } = place;
+    const { token, isDev, flags = [], serverFlags = [], clientFlags = [] } = this.#options;
+    const options = { ...(token && { token }), ...spec, name, address };
+    const harnessFlags = [
+      ...flagsOf(place),
       ...flags,
-    ]);
-    list.push(agent);
-    return agent;
+      ...(role === "server" ? serverFlags : clientFlags),
+    ];
+    return new AgentProcess(isDev && role === "server" ? "dev" : role, options, harnessFlags);
+  }
+
+  #plan(bootstrapCount: number): Plan {
+    const { joinWan: wan = [], ...options } = this.#options;
+    const joinWan = wan instanceof Cluster ? wan.servers.map(({ address }) => address) : wan;
+    return { dc: "dc1", ...options, joinWan, bootstrapCount, addressOf: nextAddress };
   }
 }
 
@@ -172,8 +156,5 @@ export async function fetchRaftServers(agent: AgentProcess): Promise<readonly Ra
   return (response.json() as { readonly Servers: readonly RaftServer[] }).Servers;
 }
 
-const toOptions = (agent: Implementation | AgentOptions): AgentOptions =>
+const toOptions = (agent: Implementation | ClusterAgent): ClusterAgent =>
   typeof agent === "string" ? { implementation: agent } : agent;
-
-const toList = (agents: Agents): readonly AgentOptions[] =>
-  typeof agents === "number" ? Array.from({ length: agents }, () => ({})) : agents.map(toOptions);

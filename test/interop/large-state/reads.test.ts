@@ -59,7 +59,7 @@ async function findStalls(state: LargeState, reads: readonly Read[]): Promise<st
   const flags = [`-hcl=${CONFIG}`];
   await using cluster = await startCluster({
     servers: [server, server],
-    clients: 1,
+    clients: ["rollcall"],
     flags,
     token: ROOT,
   });

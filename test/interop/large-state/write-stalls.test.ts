@@ -255,7 +255,7 @@ test("deletes a peering, takes a snapshot, and replicates keys", OPTIONS, async 
   await using source = await startWith(
     1,
     { keyCount: KEY_COUNT - 100, instanceCount: 10 },
-    { datacenter: "dc2" },
+    { dc: "dc2" },
   );
   await measure(cluster, "compare all replicated keys", async (at) => {
     await send(at, `PUT /v1/agent/join/${source.servers[0]?.address}?wan=1`);

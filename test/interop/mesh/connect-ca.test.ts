@@ -155,8 +155,8 @@ for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
 
       await makeLeader(cluster, "consul");
       const secondary = { flags: FLAGS, joinWan: cluster };
-      await using dc2 = new Cluster({ ...secondary, datacenter: "dc2", servers: [implementation] });
-      await using dc3 = new Cluster({ ...secondary, datacenter: "dc3" });
+      await using dc2 = new Cluster({ ...secondary, dc: "dc2", servers: [implementation] });
+      await using dc3 = new Cluster({ ...secondary, dc: "dc3" });
       const all = [cluster, dc2, dc3].flatMap(({ agents }) => agents.map(({ address }) => address));
       expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: created.ActiveRootID });
       for (const address of all) await verifyLeaf(address, "db", activeRoot(created));

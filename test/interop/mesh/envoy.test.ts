@@ -507,7 +507,7 @@ for (const program of ENVOYS) {
 
     test("fails over to another datacenter through mesh gateways", async () => {
       await using dc2 = await startCluster({
-        datacenter: "dc2",
+        dc: "dc2",
         flags: ["-grpc-port=8502", `-retry-join-wan=${HOST}`, '-hcl=primary_datacenter = "dc1"'],
       });
       const remote = dc2.agent("dc2-s1").address;

@@ -87,7 +87,7 @@ describe("through mesh gateways", () => {
             `-hcl=acl { enabled = true default_policy = "deny" enable_token_replication = true tokens { agent = "${MANAGEMENT}" } }`,
           ];
           const cluster = new Cluster({
-            datacenter,
+            dc: datacenter,
             flags,
             servers: [{ name: `server${number}`, address: server, implementation }],
             serverFlags: [

@@ -166,7 +166,7 @@ for (const { primary, secondaries } of FEDERATIONS) {
         for (const [at, implementation] of secondaries.entries()) {
           const servers = [{ address: addressOf(implementation), implementation }];
           const flags = [...FLAGS, `-hcl=acl { tokens { replication = "${REPLICATION}" } }`];
-          clusters.push(new Cluster({ datacenter: `dc${at + 2}`, servers, flags, joinWan: dc1 }));
+          clusters.push(new Cluster({ dc: `dc${at + 2}`, servers, flags, joinWan: dc1 }));
         }
         for (const cluster of clusters) await cluster.waitForLeader();
       });

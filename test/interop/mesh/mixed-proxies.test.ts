@@ -129,7 +129,7 @@ describe.each(CLUSTERS)(
       await waitForMesh(dc1.agent("s1"));
       clusters.push(
         new Cluster({
-          datacenter: "dc2",
+          dc: "dc2",
           servers: [servers],
           clients: [{ address: FAR_CLIENT, implementation: clients }],
           flags: FLAGS,

@@ -141,7 +141,7 @@ describe("Envoy", () => {
       '-hcl=primary_datacenter = "dc1"',
     ];
     const own = await startCluster({ flags });
-    ofFailover = (await startCluster({ datacenter: "dc2", joinWan: own, flags })).agent("dc2-s1");
+    ofFailover = (await startCluster({ dc: "dc2", joinWan: own, flags })).agent("dc2-s1");
     agent = own.agent("s1");
     host = agent.address;
     await waitForMesh(agent);

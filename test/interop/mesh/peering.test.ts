@@ -35,7 +35,7 @@ async function startPeer(
   flags = [ACL],
 ): Promise<AgentProcess> {
   const cluster = await startCluster({
-    datacenter: name,
+    dc: name,
     servers: [{ name, implementation }],
     flags,
   });

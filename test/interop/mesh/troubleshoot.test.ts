@@ -13,7 +13,7 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
   test(`names each fault with a server of ${consul}`, { tags: tagsOf(consul) }, async () => {
     await using cluster = await startCluster({
       servers: [consul],
-      clients: 1,
+      clients: ["rollcall"],
       flags: ["-hcl=connect { enabled = true }"],
     });
     const [server, client] = [cluster.agent("s1"), cluster.agent("c1").address];

@@ -78,7 +78,7 @@ beforeAll(async () => {
   await certificates.createCa();
   await certificates.create("server");
   const paths = `backup { path = "${directory}" } ${certificates.ca} ${certificates.files("server")}`;
-  cluster = new Cluster({ servers: 3, flags: [`-hcl=${SETTINGS}`, `-hcl=${paths}`] });
+  cluster = new Cluster("s1 s2 s3", { flags: [`-hcl=${SETTINGS}`, `-hcl=${paths}`] });
   const targets = cluster.servers.map(({ address }) => `"${address}:8500"`).join();
   const config = join(directory, "prometheus.yml");
   writeFileSync(

@@ -51,7 +51,7 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
   beforeAll(async () => {
     const start = (datacenter: Datacenter, acl: string, joinWan?: Cluster): Cluster =>
       new Cluster({
-        datacenter,
+        dc: datacenter,
         servers: [{ name: "server", implementation: joinWan ? secondary : primary }],
         flags: [
           '-hcl=primary_datacenter = "dc1"',

@@ -13,7 +13,11 @@ const ACL = `acl { enabled = true default_policy = "deny" tokens { master = "${t
 
 /** Returns the error of the command. */
 async function undoUnder(leader: AgentOptions): Promise<string> {
-  await using cluster = new Cluster({ servers: [leader], clients: 1, flags: [`-hcl=${ACL}`] });
+  await using cluster = new Cluster({
+    servers: [leader],
+    clients: ["rollcall"],
+    flags: [`-hcl=${ACL}`],
+  });
   const address = `${cluster.agent("c1").address}:8500`;
   const client = new Client({ address, token });
   await eventually("the token is known", () => client.call("GET /v1/acl/tokens", {}), Boolean);

@@ -50,7 +50,7 @@ async function flood(host: string): Promise<number> {
 
 test("a flood of connections causes no election, fails no write, and fits the memory budget", async () => {
   const flags = [`-hcl=limits { memory_max_bytes = ${BUDGET_BYTES} }`];
-  await using cluster = await startCluster({ servers: 3, flags });
+  await using cluster = await startCluster("s1 s2 s3", { flags });
   const leader = await cluster.waitForLeader();
   const [term, bytesBefore] = [await readTerm(leader), readPeakBytes(leader)];
 

@@ -54,7 +54,7 @@ let growthsMb: readonly number[] = [];
 
 test("a flood of random names causes no election", async () => {
   const hcl = `performance { raft_multiplier = 1 } limits { memory_max_bytes = ${BUDGET_MB << 20} }`;
-  await using cluster = await startCluster({ servers: 3, clients: 1, flags: [`-hcl=${hcl}`] });
+  await using cluster = await startCluster("s1 s2 s3 c1", { flags: [`-hcl=${hcl}`] });
   const [leader, client] = [await cluster.waitForLeader(), cluster.agent("c1")];
   await Promise.all(
     Array.from({ length: 8 }, async (_, first) => {

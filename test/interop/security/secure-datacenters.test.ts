@@ -100,7 +100,7 @@ describe.each([
     });
     await send(primary, "PUT acl/role", { Name: "team", Policies: [{ Name: "team/kv" }] });
     dc2 = new Cluster({
-      datacenter: "dc2",
+      dc: "dc2",
       servers: [other],
       serverFlags: serverFlags("dc2"),
       joinWan: dc1,

@@ -87,7 +87,7 @@ beforeAll(async () => {
       { name: `${datacenter}-${implementation.replace("-1.8", "")}`, implementation },
     ];
     return new Cluster({
-      datacenter,
+      dc: datacenter,
       servers,
       serverFlags: serverFlags(datacenter),
       joinWan: dc1,

@@ -40,9 +40,7 @@ async function startTlsCluster(directory: string) {
   const settings = `${ACL} ports { http = -1 https = 8501 }
     ca_file = "${ca}" cert_file = "${cert}" key_file = "${key}"
     verify_incoming = true verify_outgoing = true verify_server_hostname = true`;
-  const cluster = new Cluster({
-    servers: 3,
-    clients: 1,
+  const cluster = new Cluster("s1 s2 s3 c1", {
     flags: [`-hcl=${settings}`],
     // A busy machine must not cause an election.
     serverFlags: [

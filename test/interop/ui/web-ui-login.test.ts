@@ -93,7 +93,7 @@ async function rollcall(command: string, ...more: readonly string[]): Promise<vo
 beforeAll(async () => {
   const acl = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }`;
   const flags = ["-ui", "-ui-content-path=/console/", `-hcl=${acl}`];
-  agent = (await startCluster({ clients: 1, flags, token: "root" })).agent("c1");
+  agent = (await startCluster("s1 c1", { flags, token: "root" })).agent("c1");
   servers.push(startProvider(), startProxy());
   await Promise.all(servers.map((server) => once(server, "listening")));
   const write = () => agent.request("/v1/kv/app/color", { method: "PUT", body: "red" });

@@ -262,8 +262,7 @@ describe("web UI", () => {
   });
 
   test("keeps the data and says what to do while a quorum is missing", async () => {
-    await using cluster = await startCluster({
-      servers: 3,
+    await using cluster = await startCluster("s1 s2 s3", {
       flags: ["-ui", "-hcl=performance { raft_multiplier = 3 }"],
     });
     const at = cluster.agent("s1").address;

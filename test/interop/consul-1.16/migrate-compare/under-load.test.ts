@@ -98,7 +98,7 @@ test(
     const bySecond = groupBy(requests, (line) => line.slice(0, "2026-01-01T00:00:00".length));
     const peakRate = Math.max(...[...bySecond.values()].map(({ length }) => length));
 
-    await using rollcall = await startDatacenter({ servers: 1 });
+    await using rollcall = await startDatacenter({ servers: ["rollcall"] });
     const file = dc.saveFile("large.snap", "");
     const snapshot = (verb: string, { address }: AgentProcess) =>
       run([ROLLCALL, "snapshot", verb, `-http-addr=${address}:8500`, `-token=${ROOT}`, file]);

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
   AgentProcess,
   Certificates,
+  Cluster,
   fetchRaftServers,
   nextAddress,
   Program,
@@ -42,8 +43,8 @@ async function formCluster(
   entry: string,
   env: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const flags = ["-bootstrap-expect=3", `-retry-join=${entry}`];
-  const agents = addresses.map((address) => new AgentProcess("server", { address, flags, env }));
+  const members = addresses.map((address) => ({ address, env }));
+  const { agents } = new Cluster({ servers: members, peers: () => [entry] });
   for (const agent of agents) {
     await expect
       .poll(() => fetchRaftServers(agent))

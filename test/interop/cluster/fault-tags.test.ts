@@ -7,7 +7,7 @@
  * @module-tag nightly
  */
 import { expect, test } from "vitest";
-import { AgentProcess, eventually, PROGRAMS, run, tagsOf } from "../harness/index.ts";
+import { Cluster, eventually, PROGRAMS, run, tagsOf } from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
 
 const AGENTS = ["s1", "c1", "app-11", "app-12"];
@@ -18,19 +18,16 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
     { tags: tagsOf(consul) },
     async () => {
       await using machines = await Machines.create(AGENTS);
-      const start = (name: string): AgentProcess => {
+      const onMachine = (name: string) => {
         const implementation = name.startsWith("app") ? "rollcall" : consul;
         const command = [...machines.commandPrefix(name), PROGRAMS[implementation]];
-        const flags = [
-          name === "s1" ? "-bootstrap-expect=1" : `-retry-join=${machines.address("s1")}`,
-        ];
-        const options = { name, address: machines.address(name), implementation, command } as const;
-        return new AgentProcess(name === "s1" ? "server" : "client", { ...options, flags });
+        return { name, address: machines.address(name), implementation, command } as const;
       };
-      await using server = start("s1");
-      await using client = start("c1");
-      await using app11 = start("app-11");
-      await using app12 = start("app-12");
+      await using cluster = new Cluster({ servers: [onMachine("s1")] });
+      const server = cluster.agent("s1");
+      const client = cluster.addClient(onMachine("c1"));
+      const app11 = cluster.addClient(onMachine("app-11"));
+      const app12 = cluster.addClient(onMachine("app-12"));
       const iptables = async (rule: string): Promise<void> => {
         const command = [...machines.commandPrefix("app-12"), "iptables", ...rule.split(" ")];
         expect((await run(command)).code).toBe(0);

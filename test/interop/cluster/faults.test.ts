@@ -7,8 +7,9 @@
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {
-  AgentProcess,
   BackgroundWriters,
+  Cluster,
+  createDirectory,
   DEADLINE_MS,
   eventually,
   http,
@@ -23,24 +24,26 @@ const ALL = [...SERVERS, ...CLIENTS];
 const SYNC_DEADLINE_MS = 2 * 60_000 + DEADLINE_MS;
 
 describe("a datacenter of five machines recovers", () => {
-  const agents = new Map<string, AgentProcess>();
+  const dataDirectories: Record<string, string> = {};
   /** IDs of the services that each client has acknowledged. */
   const registered = new Map(CLIENTS.map((name) => [name, new Set<string>()]));
   let machines: Machines;
+  let cluster: Cluster;
 
   const at = (name: string): string => machines.address(name);
-  /** Starts an agent with the current addresses of the machines. */
-  function start(name: string): void {
-    const isServer = SERVERS.includes(name);
-    const joins = SERVERS.map((server) => `-retry-join=${at(server)}`);
-    const flags = [...joins, ...(isServer ? ["-bootstrap-expect=3"] : [])];
-    const command = [...machines.commandPrefix(name), ROLLCALL];
-    const options = { name, address: at(name), command, flags };
-    if (agents.has(name)) agents.get(name)?.start(options);
-    else agents.set(name, new AgentProcess(isServer ? "server" : "client", options));
+  /** Starts all agents with the current addresses of the machines. */
+  function startAll(): void {
+    const onMachine = (name: string) => ({
+      name,
+      address: at(name),
+      command: [...machines.commandPrefix(name), ROLLCALL],
+      dataDirectory: (dataDirectories[name] ??= createDirectory()),
+    });
+    cluster = new Cluster({ servers: SERVERS.map(onMachine), clients: CLIENTS.map(onMachine) });
   }
+  const start = (name: string): void => cluster.agent(name).start();
   const kill = async (names: readonly string[]): Promise<void> => {
-    await Promise.all(names.map(async (name) => agents.get(name)?.kill("SIGKILL")));
+    await Promise.all(names.map((name) => cluster.agent(name).kill("SIGKILL")));
   };
   async function register(client: string, id: string, status = "passing"): Promise<void> {
     const body = JSON.stringify({ Name: id, Port: 80, Check: { TTL: "1h", Status: status } });
@@ -99,7 +102,7 @@ describe("a datacenter of five machines recovers", () => {
   async function waitForCommonLeader(): Promise<void> {
     await eventually(
       "there is a leader",
-      () => Promise.all(SERVERS.map(async (name) => agents.get(name)?.fetchLeader())),
+      () => Promise.all(SERVERS.map((name) => cluster.agent(name).fetchLeader())),
       ([first, ...others]) => first !== "" && others.every((leader) => leader === first),
     );
     for (const name of CLIENTS) {
@@ -112,7 +115,7 @@ describe("a datacenter of five machines recovers", () => {
     return () => machines[Symbol.asyncDispose]();
   });
   beforeAll(async () => {
-    ALL.forEach(start);
+    startAll();
     await waitForCommonLeader();
     await registerEverywhere("first");
     await waitForAgreement("the start");
@@ -132,7 +135,7 @@ describe("a datacenter of five machines recovers", () => {
   test("after every agent restarts with another address", async () => {
     await kill(ALL);
     for (const name of ALL) await machines.changeAddress(name);
-    ALL.forEach(start);
+    startAll();
     await waitForCommonLeader();
     await waitForAgreement("every address changed");
   });

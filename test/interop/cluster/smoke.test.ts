@@ -3,31 +3,32 @@
  * Its agents share 127.0.0.1, which is the only loopback address on macOS.
  */
 import { expect, test } from "vitest";
-import { AgentProcess, eventually, nextPort, ROLLCALL, run } from "../harness/index.ts";
+import { Cluster, eventually, nextPort, ROLLCALL, run } from "../harness/index.ts";
 
 const ADDRESS = "127.0.0.1";
 
-/** Starts an agent on ports of its own, so that `npm start` can run at the same time. */
-function startAgent(role: "server" | "client", flag: string) {
+/** Describes an agent on ports of its own, so that `npm start` can run at the same time. */
+function describeAgent(name: string) {
   const ports = { http: nextPort(), "serf-lan": nextPort(), server: nextPort() };
   const flags = Object.entries({ ...ports, dns: -1, "serf-wan": -1, "grpc-tls": -1 }).map(
     ([name, port]) => `-${name}-port=${port}`,
   );
-  const agent = new AgentProcess(role, { name: role, address: ADDRESS, flags: [...flags, flag] });
   return {
-    role,
+    name,
+    address: ADDRESS,
+    flags,
     gossipAddress: `${ADDRESS}:${ports["serf-lan"]}`,
     run: (...words: string[]) => run([ROLLCALL, ...words, `-http-addr=${ADDRESS}:${ports.http}`]),
-    [Symbol.asyncDispose]: () => agent[Symbol.asyncDispose](),
   };
 }
 
 test("registers a service through a client agent, and finds it through the client and the server", async () => {
-  await using server = startAgent("server", "-bootstrap-expect=1");
-  await using client = startAgent("client", `-retry-join=${server.gossipAddress}`);
+  const server = describeAgent("server");
+  const client = { ...describeAgent("client"), peers: () => [server.gossipAddress] };
+  await using _cluster = new Cluster({ servers: [server], clients: [client] });
   const waitForServices = (agent: typeof server, names: string) =>
     eventually(
-      `\`rollcall catalog services\` prints ${JSON.stringify(names)} at the ${agent.role}`,
+      `\`rollcall catalog services\` prints ${JSON.stringify(names)} at the ${agent.name}`,
       () => agent.run("catalog", "services"),
       ({ stdout }) => stdout === names,
     );

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
-import { AgentProcess, eventually, http, nextAddress, ROLLCALL, run } from "../harness/index.ts";
+import { Cluster, eventually, http, nextAddress, ROLLCALL, run } from "../harness/index.ts";
 
 const KEY = randomBytes(32).toString("base64");
 const NEXT_KEY = randomBytes(16).toString("base64");
@@ -27,22 +27,11 @@ const FLAGS = [
   "-hcl=autopilot { cleanup_dead_servers = false }",
 ];
 
-const agents = new Map<string, AgentProcess>();
+const cluster = new Cluster({ servers: [], flags: FLAGS });
 
-function start(name: keyof typeof ALL): void {
-  const joins = {
-    server: ["-bootstrap"],
-    client: [`-retry-join=${CONSUL.server}`],
-    first: [`-retry-join=${CONSUL.server}`],
-    second: [`-join=${ROLLCALL_AGENTS.first}`],
-  };
-  const agent = new AgentProcess(name === "client" ? "client" : "server", {
-    name,
-    address: ALL[name],
-    implementation: name in CONSUL ? "consul-1.8" : "rollcall",
-    flags: [...FLAGS, ...joins[name]],
-  });
-  agents.set(name, agent);
+function specOf(name: keyof typeof ALL) {
+  const implementation = name in CONSUL ? "consul-1.8" : "rollcall";
+  return { name, address: ALL[name], implementation } as const;
 }
 
 async function fetchStatuses(at: string): Promise<Record<string, string | undefined>> {
@@ -74,20 +63,22 @@ async function waitForStatuses(
 const ALL_ALIVE = { server: "alive", client: "alive", first: "alive", second: "alive" } as const;
 
 beforeAll(async () => {
-  start("server");
+  cluster.addServer(specOf("server"), 1);
   await eventually(
     "the Consul server responds",
     () => http(CONSUL.server, "/v1/agent/self"),
     ({ status }) => status === 200,
   );
-  start("client");
-  start("first");
+  cluster.addClient(specOf("client"));
+  cluster.addServer(specOf("first"));
   await eventually(
     "the first Rollcall agent has joined",
     () => fetchStatuses(ROLLCALL_AGENTS.first),
     (seen) => seen["server"] === "alive",
   );
-  start("second");
+  // oxlint-disable-next-line clusters/use-the-starter -- tests a join without retries
+  const flags = [`-join=${ROLLCALL_AGENTS.first}`];
+  cluster.addServer({ ...specOf("second"), peers: () => [], flags });
   await waitForStatuses(ALL_ALIVE);
   for (const at of observers(["client"])) {
     await eventually(
@@ -183,17 +174,17 @@ async function waitForHealth(name: string, status: string): Promise<void> {
 describe("a killed member fails for all agents, and is alive again after a restart:", () => {
   const rows: readonly (keyof typeof ALL)[] = ["client", "second"];
   test.each(rows)("%s", async (name) => {
-    await agents.get(name)?.kill("SIGKILL");
+    await cluster.agent(name).kill("SIGKILL");
     await waitForStatuses({ ...ALL_ALIVE, [name]: "failed" }, [name]);
     await waitForHealth(name, "critical");
-    agents.get(name)?.start();
+    cluster.agent(name).start();
     await waitForStatuses(ALL_ALIVE);
     await waitForHealth(name, "passing");
   });
 });
 
 test("force-leave changes a failed member to left for all agents", async () => {
-  await agents.get("second")?.kill("SIGKILL");
+  await cluster.agent("second").kill("SIGKILL");
   await waitForStatuses({ second: "failed" }, ["second"]);
   const forced = await run([
     ROLLCALL,
@@ -203,7 +194,7 @@ test("force-leave changes a failed member to left for all agents", async () => {
   ]);
   expect(forced).toMatchObject({ code: 0 });
   await waitForStatuses({ second: "left" }, ["second"]);
-  agents.get("second")?.start();
+  cluster.agent("second").start();
   await waitForStatuses(ALL_ALIVE);
 });
 

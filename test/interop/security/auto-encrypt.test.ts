@@ -7,12 +7,13 @@
 import { connect } from "node:tls";
 import { beforeAll, expect, test } from "vitest";
 import {
-  AgentProcess,
   Certificates,
+  Cluster,
   eventually,
   http,
   nextAddress,
   startCluster,
+  type AgentProcess,
 } from "../harness/index.ts";
 import { waitForCa } from "./wait-for-ca.ts";
 
@@ -28,10 +29,11 @@ const clients = new Map<string, AgentProcess>();
 function startClient(server: Product, implementation: Product): void {
   const address = nextAddress();
   const hcl = `${certificates.ca} auto_encrypt { tls = true ip_san = ["${address}"] } ports { https = 8501 }`;
-  const flags = [`-retry-join=${SERVERS[server]}`, `-hcl=${hcl}`];
+  const cluster = new Cluster({ servers: [], peers: () => [SERVERS[server]] });
+  const client = { name: `client-${implementation.replace(".", "-")}`, implementation, address };
   clients.set(
     `${server} ${implementation}`,
-    new AgentProcess("client", { implementation, address, flags }),
+    cluster.addClient({ ...client, flags: [`-hcl=${hcl}`] }),
   );
 }
 

@@ -10,6 +10,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
   AgentProcess,
+  Cluster,
   createDirectory,
   eventually,
   nextAddress,
@@ -246,11 +247,8 @@ describe("web UI for administrators", () => {
     "shows the programs of the servers, backups, the quota and a migration",
     { tags: ["consul-1_8"] },
     async () => {
-      await using _consul = new AgentProcess("client", {
-        implementation: "consul-1.8",
-        name: "old-1",
-        flags: ["-datacenter=west", `-retry-join=${WEST}`],
-      });
+      await using old = new Cluster({ dc: "west", servers: [], peers: () => [WEST] });
+      old.addClient({ implementation: "consul-1.8", name: "old-1" });
       await using opened = await visit("dc1/overview/server-status", "");
       const { page, faults } = opened;
       await page.getByRole("main").getByRole("button", { name: "Log in" }).click();

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { query } from "../../../src/dns/testkit.ts";
 import { descriptionOfService } from "../../../src/cli/secure/service-policy.ts";
 import { PLANNED_OUTPUTS, RUN_META, runCheckId } from "../../../src/status/index.ts";
-import { AgentProcess, eventually, startDevAgent } from "../harness/index.ts";
+import { Cluster, eventually, startDevAgent, type AgentProcess } from "../harness/index.ts";
 import { openBrowser, screenshot, type CheckedPage } from "./browser.ts";
 import { ACL_FLAG, MapCluster } from "./map-cluster.ts";
 
@@ -156,8 +156,11 @@ test("shows a database without instances as down on every page while it is watch
 });
 
 test("says that no server is left, and doesn't blame the agent that serves the page", async () => {
-  const flags = [ACL_FLAG, "-ui", `-retry-join=${server.address}`];
-  await using client = new AgentProcess("client", { name: "c1", flags });
+  await using agents = new Cluster("c1", {
+    peers: () => [server.address],
+    flags: [ACL_FLAG, "-ui"],
+  });
+  const client = agents.agent("c1");
   await eventually("c1 knows the leader", () => client.fetchLeader(), Boolean);
   await using onClient = await new MapCluster(`http://${client.address}:8500`).visit(browser);
   await onClient.page.getByText("2 of 2 nodes alive").waitFor();

@@ -1,12 +1,13 @@
 /** A cluster of real processes of one program, with the steps that an operator's script has. */
 import {
-  AgentProcess,
+  Cluster,
   createDirectory,
   eventually,
   fetchRaftServers,
   nextAddress,
   PROGRAMS,
   run,
+  type AgentProcess,
   type Implementation,
 } from "../../harness/index.ts";
 
@@ -34,7 +35,7 @@ export class ProcedureCluster implements AsyncDisposable {
   readonly #implementation: Implementation;
   readonly #setups = new Map<AgentProcess, AgentSetup>();
   readonly #stopped = new Set<AgentProcess>();
-  readonly #serverAddresses = new Set<string>();
+  readonly #cluster = new Cluster({ servers: [], serverFlags: [DEFAULT_TIMEOUTS] });
   #nameCount = 0;
 
   constructor(implementation: Implementation) {
@@ -65,15 +66,11 @@ export class ProcedureCluster implements AsyncDisposable {
     const { role, bootstrapExpect, joinsOthers, ...options } = setup;
     this.steps.push(`start the ${role} ${setup.name} at ${setup.address}`);
 
-    const others = [...this.#serverAddresses].filter((address) => address !== setup.address);
-    const flags = joinsOthers ? others.map((address) => `-retry-join=${address}`) : [];
-    if (role === "server") {
-      flags.push(`-bootstrap-expect=${bootstrapExpect}`, DEFAULT_TIMEOUTS);
-      this.#serverAddresses.add(setup.address);
-    }
-
     const implementation = this.#implementation;
-    const agent = new AgentProcess(role, { ...options, implementation, flags });
+    const spec = { ...options, implementation, ...(!joinsOthers && { peers: () => [] }) };
+    const cluster = this.#cluster;
+    const agent =
+      role === "server" ? cluster.addServer(spec, bootstrapExpect) : cluster.addClient(spec);
     this.#setups.set(agent, setup);
     return agent;
   }
@@ -171,7 +168,7 @@ export class ProcedureCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#setups.keys()].map((agent) => agent.kill("SIGKILL")));
+    await this.#cluster[Symbol.asyncDispose]();
   }
 
   /** Returns the output of a command that fails; undefined if it succeeds. */

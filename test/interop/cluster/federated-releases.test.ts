@@ -52,8 +52,7 @@ async function expectWatchesInBothDirections(other: AgentOptions): Promise<void>
   const common = { flags: STABLE_FLAGS, clients: [{}, other] };
   await using dc1 = await startCluster({ ...common, dc: "dc1", servers: [{}] });
   const current = await dc1.waitForLeader();
-  const joining = { ...other, flags: [`-retry-join-wan=${current.address}`] };
-  await using dc2 = await startCluster({ ...common, dc: "dc2", servers: [joining] });
+  await using dc2 = await startCluster({ ...common, dc: "dc2", servers: [other], joinWan: dc1 });
 
   for (const [watching, owner, datacenter] of [
     [dc1, await dc2.waitForLeader(), "dc2"],

@@ -56,9 +56,7 @@ async function startDatacenter(datacenter: DatacenterName): Promise<void> {
   // Only the first server joins the WAN pool. The others are added through flood join.
   const first = {
     address: ADDRESSES[datacenter],
-    flags: NAMES.filter((name) => name !== datacenter).map(
-      (name) => `-retry-join-wan=${ADDRESSES[name]}`,
-    ),
+    joinWan: NAMES.filter((name) => name !== datacenter).map((name) => ADDRESSES[name]),
   };
   clusters[datacenter] = await startStableCluster({
     dc: datacenter,

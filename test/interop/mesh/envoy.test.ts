@@ -508,7 +508,8 @@ for (const program of ENVOYS) {
     test("fails over to another datacenter through mesh gateways", async () => {
       await using dc2 = await startCluster({
         dc: "dc2",
-        flags: ["-grpc-port=8502", `-retry-join-wan=${HOST}`, '-hcl=primary_datacenter = "dc1"'],
+        joinWan: [HOST],
+        flags: ["-grpc-port=8502", '-hcl=primary_datacenter = "dc1"'],
       });
       const remote = dc2.agent("dc2-s1").address;
       for (const [host, answer] of [

@@ -6,7 +6,7 @@
 import type { UsageReport } from "@rollcall/client";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { eventually, startDevAgent } from "../harness/index.ts";
+import { eventually, startCluster, startDevAgent } from "../harness/index.ts";
 import {
   accessibilityFaults,
   openBrowser,
@@ -62,8 +62,8 @@ describe("a shop that can fail over to dc2", () => {
   beforeAll(async () => {
     const { agent, cluster } = await start();
     shop = cluster;
-    const flags = [ACL_FLAG, "-datacenter=dc2", `-retry-join-wan=${agent.address}`];
-    await startDevAgent({ name: "server-2", token: "root", flags });
+    const dc2 = { dc: "dc2", isDev: true, joinWan: [agent.address] };
+    await startCluster("server-2", { ...dc2, token: "root", flags: [ACL_FLAG] });
     await eventually(
       "dc2 accepts writes",
       () => shop.set("payments", ["passing"], "dc2"),

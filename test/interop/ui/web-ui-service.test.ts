@@ -7,7 +7,7 @@ import { Client } from "@rollcall/client";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { revisionOf, RUN_META } from "../../../src/status/index.ts";
-import { eventually, nextAddress, startDevAgent } from "../harness/index.ts";
+import { eventually, nextAddress, startCluster } from "../harness/index.ts";
 import { startMeshAgent } from "../mesh/mesh-agent.ts";
 import { openBrowser, openPage, type CheckedPage } from "./browser.ts";
 import { faultsOfLooks } from "./large-cluster.ts";
@@ -51,8 +51,8 @@ async function createToken(Name: string, Rules: string): Promise<string> {
 
 beforeAll(async () => {
   await startMeshAgent({ name: "s1", address: HOME, token: "root", flags: [ACLS] });
-  const flags = [ACLS, "-datacenter=dc2", `-retry-join-wan=${HOME}`];
-  await startDevAgent({ name: "s2", address: AWAY, token: "root", flags });
+  const away = { name: "s2", address: AWAY, token: "root", flags: [ACLS] };
+  await startCluster({ dc: "dc2", isDev: true, servers: [away], joinWan: [HOME] });
   await eventually("dc2 accepts the token", () => register(dc2, "payments-dc2"), Boolean);
   await register(dc2, "checkout-dc2");
   for (const name of ["payments", "checkout", "products"]) {

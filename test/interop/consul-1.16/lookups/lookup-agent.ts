@@ -6,22 +6,23 @@ import { connect } from "node:net";
 import { expect } from "vitest";
 import {
   DEADLINE_MS,
-  startDevAgent,
+  startCluster,
   type AgentProcess,
+  type ClusterOptions,
   type Implementation,
 } from "../../harness/index.ts";
 
 const DNS_PORT = 8600;
 
-export const startLookupAgent = (
+export async function startLookupAgent(
   implementation: Implementation,
   settings: string,
-): Promise<AgentProcess> =>
-  startDevAgent({
-    implementation,
-    name: "agent",
-    flags: ["-log-level=warn", `-hcl=disable_update_check = true ${settings}`],
-  });
+  options: ClusterOptions = {},
+): Promise<AgentProcess> {
+  const flags = ["-log-level=warn", `-hcl=disable_update_check = true ${settings}`];
+  const servers = [{ implementation, name: "agent", flags }];
+  return (await startCluster({ ...options, isDev: true, servers })).agent("agent");
+}
 
 export async function write(
   agent: AgentProcess,

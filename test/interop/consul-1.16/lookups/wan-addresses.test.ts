@@ -145,11 +145,8 @@ async function* lookUp(
 /** Looks up the instances of `dc2` from both datacenters. */
 async function lookUpAll(implementation: Implementation): Promise<Answers> {
   const settings = 'translate_wan_addrs = true primary_datacenter = "dc2"';
-  await using dc2 = await startLookupAgent(implementation, `${settings} datacenter = "dc2"`);
-  await using dc1 = await startLookupAgent(
-    implementation,
-    `${settings} retry_join_wan = ["${dc2.address}"]`,
-  );
+  await using dc2 = await startLookupAgent(implementation, settings, { dc: "dc2" });
+  await using dc1 = await startLookupAgent(implementation, settings, { joinWan: [dc2.address] });
   await eventually(
     "dc1 reaches dc2",
     () => dc1.request("/v1/catalog/node/agent?dc=dc2"),

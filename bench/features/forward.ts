@@ -114,7 +114,7 @@ async function measure(subject: Subject) {
 }
 type Figures = Awaited<ReturnType<typeof measure>>;
 
-const cluster = await new Cluster({ name: "rollcall", command: [ROLLCALL] }, directory, {}).start();
+const cluster = await new Cluster({ name: "rollcall", command: [ROLLCALL] }, directory).start();
 const answer = "http-request return status 200 content-type text/plain string ok";
 startHaproxy("app", "http", [`frontend app\n bind ${HOSTS.app}:${PORTS.small}\n ${answer}`]);
 const largeApp = createServer((_, response) => response.end(LARGE_BODY));

@@ -19,7 +19,7 @@ const APP = fileURLToPath(new URL("../../test/interop/cluster/orders-app.cjs", i
 const START_MS = 15_000;
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-run-"));
-const cluster = await new Cluster({ name: "rollcall", command: [ROLLCALL] }, directory, {}).start();
+const cluster = await new Cluster({ name: "rollcall", command: [ROLLCALL] }, directory).start();
 const { url } = cluster.servers[0];
 const { hostname } = new URL(url);
 await send(url, { method: "PUT", path: "/v1/kv/config/orders/mode", body: "v1" });

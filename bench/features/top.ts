@@ -21,7 +21,7 @@ const READS = KEYS.map((path) => ({ path }));
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-top-"));
 const command: Command = [fileURLToPath(new URL("../../bin/rollcall", import.meta.url))];
-const cluster = await new Cluster({ name: "rollcall", command }, directory, { clients: 1 }).start();
+const cluster = await new Cluster({ name: "rollcall", command }, directory, "s1 c1").start();
 const [server, client] = [cluster.servers[0], cluster.client()];
 cluster.cpuSeconds = () => server.program.exactCpuSeconds();
 await sendAll(

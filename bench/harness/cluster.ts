@@ -2,11 +2,12 @@
  * Starts clusters of each product, with the same settings for Rollcall, Consul and the bare
  * program.
  */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { nonEmpty, required } from "../../scripts/required.ts";
-import { ControlGroup, type Limits } from "./control-group.ts";
-import { Program, type Command } from "./processes.ts";
+import { required } from "../../scripts/required.ts";
+import { parseLayout, Starter, type Place, type Plan } from "../../test/interop/harness/starter.ts";
+import type { Limits } from "./control-group.ts";
+import { COMMON_CONFIG, MeasuredAgent } from "./measured-agent.ts";
 import { send, waitFor } from "./requests.ts";
 import { kvApiOf, type KvApi } from "./workload-data.ts";
 import type { Context, Product } from "./workload.ts";
@@ -14,83 +15,54 @@ import type { Context, Product } from "./workload.ts";
 /** Each cluster has its own addresses, so that several can run at once. */
 let lastSubnet = 0;
 
-/** The numbers of agents, and whether they run with `-dev`. */
-interface ClusterShape {
-  readonly servers?: number;
+/** How the agents of a layout run. */
+interface ClusterOptions {
   /** The number of servers that elect the first leader. The others join it. Default: all voters. */
-  readonly bootstrapServers?: number;
-  /** How many of the servers are read replicas. They come last. */
-  readonly replicas?: number;
+  readonly bootstrapCount?: number;
   /** The limits of each agent. */
   readonly limits?: Limits;
   /** Whether the agents keep the default `raft_multiplier`. Default: only if they are limited. */
   readonly hasDefaultTimeouts?: boolean;
-  readonly clients?: number;
+  /** Whether the agents run with `-dev`. */
   readonly isDev?: boolean;
 }
 
-export class Agent {
+/** In a layout, the names of read replicas start with "r". They come last among the servers. */
+const isReplica = ({ name }: { readonly name: string }) => name.startsWith("r");
+
+export class Agent extends MeasuredAgent {
   readonly cluster: Cluster;
-  readonly name: string;
-  readonly isServer: boolean;
-  readonly address: string;
   readonly isEtcd: boolean;
   readonly url: string;
   readonly dataDir: string;
-  #program: Program | undefined;
-  #group: ControlGroup | undefined;
+  readonly #isReplica: boolean;
 
-  constructor(cluster: Cluster, place: number) {
+  constructor(cluster: Cluster, place: Place) {
+    super({ ...place, name: `agent-${cluster.agents.length}` }, cluster.options.limits);
     this.cluster = cluster;
-    this.name = `agent-${place}`;
-    this.isServer = place < cluster.serverCount;
-    this.address = `127.8.${cluster.subnet}.${place + 1}`;
     this.isEtcd = cluster.product.name === "etcd";
     this.url = `http://${this.address}:${this.isEtcd ? 2379 : 8500}`;
     this.dataDir = join(cluster.directory, this.name);
-  }
-
-  /** The process of the last start. */
-  get program() {
-    return required(this.#program, `the process of ${this.name}`);
+    this.#isReplica = isReplica(place);
   }
 
   start() {
-    const args = this.isEtcd ? this.#etcdArguments() : this.#agentArguments();
-    const { product, limits, subnet } = this.cluster;
-    const command: Command = [...product.command, ...args];
-    if (limits) this.#group = new ControlGroup(`${subnet}-${this.name}`, limits);
-    this.#program = new Program(this.#group?.wrap(command) ?? command, `${this.dataDir}.log`);
-  }
+    const { command } = this.cluster.product;
+    const log = `${this.dataDir}.log`;
+    if (this.isEtcd) return this.spawn([...command, ...this.#etcdArguments()], log);
 
-  /** Kills the agent, if it was started. */
-  async stop() {
-    await this.#program?.stop();
-    this.#group?.remove();
-  }
-
-  #agentArguments() {
-    const { agents, servers, isDev, bootstrapCount, voterCount, hasDefaultTimeouts } = this.cluster;
+    const {
+      limits,
+      hasDefaultTimeouts = limits !== undefined,
+      isDev = false,
+    } = this.cluster.options;
     const durable = {
       data_dir: this.dataDir,
       ...(!hasDefaultTimeouts && { performance: { raft_multiplier: 1 } }),
       retry_interval: "1s",
-      ...(agents.length > 1 && { retry_join: servers.map(({ address }) => `${address}:8301`) }),
-      ...(this.isServer && { server: true }),
-      ...(servers.indexOf(this) >= voterCount && { read_replica: true }),
-      ...(agents.indexOf(this) < bootstrapCount && { bootstrap_expect: bootstrapCount }),
+      ...(this.#isReplica && { read_replica: true }),
     };
-    const config = {
-      node_name: this.name,
-      bind_addr: this.address,
-      client_addr: this.address,
-      log_level: "WARN",
-      disable_update_check: true,
-      limits: { http_max_conns_per_client: 10_000 },
-      ...(!isDev && durable),
-    };
-    writeFileSync(`${this.dataDir}.json`, JSON.stringify(config));
-    return ["agent", ...(isDev ? ["-dev"] : []), "-config-file", `${this.dataDir}.json`];
+    this.startWith(command, this.dataDir, { ...COMMON_CONFIG, ...(!isDev && durable) }, { isDev });
   }
 
   #etcdArguments() {
@@ -128,49 +100,36 @@ export class Agent {
   }
 }
 
-export class Cluster {
+export class Cluster extends Starter<Agent> {
+  declare readonly servers: [Agent, ...Agent[]];
   readonly product: Product;
   readonly kv: KvApi;
-  readonly isDev: boolean;
-  readonly subnet: number;
-  readonly serverCount: number;
-  readonly voterCount: number;
-  readonly bootstrapCount: number;
-  readonly limits: Limits | undefined;
-  readonly hasDefaultTimeouts: boolean;
+  readonly options: ClusterOptions;
   readonly directory: string;
-  /** The servers, followed by the client agents. */
-  readonly agents: readonly [Agent, ...Agent[]];
-  readonly servers: readonly [Agent, ...Agent[]];
 
-  constructor(
-    product: Product,
-    directory: string,
-    {
-      servers = 1,
-      replicas = 0,
-      bootstrapServers = servers - replicas,
-      limits,
-      hasDefaultTimeouts = limits !== undefined,
-      clients = 0,
-      isDev = false,
-    }: ClusterShape = {},
-  ) {
+  /** @param layout such as `s1 s2 s3 r1 c1` */
+  constructor(product: Product, directory: string, layout = "s1", options: ClusterOptions = {}) {
+    super();
+    const subnet = ++lastSubnet;
     this.product = product;
     this.kv = kvApiOf(product);
-    this.isDev = isDev;
-    this.subnet = ++lastSubnet;
-    this.serverCount = servers;
-    this.voterCount = servers - replicas;
-    this.limits = limits;
-    this.hasDefaultTimeouts = hasDefaultTimeouts;
-    this.bootstrapCount = bootstrapServers;
-    this.directory = join(directory, `${product.name}-${this.subnet}`);
+    this.options = options;
+    this.directory = join(directory, `${product.name}-${subnet}`);
     mkdirSync(this.directory);
-    this.agents = nonEmpty(
-      Array.from({ length: servers + clients }, (_, place) => new Agent(this, place)),
-    );
-    this.servers = nonEmpty(this.agents.slice(0, servers));
+
+    const { servers, clients } = parseLayout(layout);
+    const isAlone = servers.length + clients.length === 1;
+    const plan: Plan = {
+      bootstrapCount: options.bootstrapCount ?? servers.filter((one) => !isReplica(one)).length,
+      addressOf: (number) => `127.8.${subnet}.${number}`,
+      // The bare program takes the first address for its leader, so each agent lists all servers.
+      peers: (addresses) => (isAlone ? [] : addresses.map((address) => `${address}:8301`)),
+    };
+    this.add({ servers, clients }, plan);
+  }
+
+  protected create(place: Place) {
+    return new Agent(this, place);
   }
 
   /** Starts all agents, and waits until each accepts writes. */
@@ -201,7 +160,7 @@ export class Cluster {
 
   /** Returns the last client agent. */
   client() {
-    return required(this.agents.slice(this.serverCount).at(-1), "a client agent");
+    return required(this.clients.at(-1), "a client agent");
   }
 
   cpuSeconds() {
@@ -209,7 +168,8 @@ export class Cluster {
   }
 
   async stop() {
-    await Promise.all(this.agents.map((agent) => agent.stop()));
+    await this[Symbol.asyncDispose]();
+    for (const { group } of this.agents) group?.remove();
     rmSync(this.directory, { recursive: true, force: true });
   }
 }
@@ -218,8 +178,9 @@ export class Cluster {
 export const startClusters = (
   products: readonly Product[],
   directory: string,
-  options?: ClusterShape,
-) => Promise.all(products.map((product) => new Cluster(product, directory, options).start()));
+  layout?: string,
+  options?: ClusterOptions,
+) => Promise.all(products.map((one) => new Cluster(one, directory, layout, options).start()));
 
 /**
  * Calls `measure` once per round, each time with a new cluster of each product. Two processes of
@@ -228,11 +189,12 @@ export const startClusters = (
  */
 export async function forEachRound(
   { products, directory, rounds }: Context,
-  shape: ClusterShape,
+  layout: string,
+  options: ClusterOptions,
   measure: (clusters: readonly Cluster[], round: number) => Promise<void>,
 ) {
   for (let round = 1; round <= rounds; round++) {
-    const clusters = await startClusters(products, directory, shape);
+    const clusters = await startClusters(products, directory, layout, options);
     await measure(clusters, round);
     await Promise.all(clusters.map((cluster) => cluster.stop()));
   }

@@ -87,7 +87,7 @@ export const clusterWorkload: Comparison = {
     },
   },
   async run(context) {
-    await forEachRound(context, { servers: 3 }, async (clusters, round) => {
+    await forEachRound(context, "s1 s2 s3", {}, async (clusters, round) => {
       for (const cluster of clusters) await prepare(cluster);
       await measureInTurns(context, context.inOrder(round, clusters), cases);
     });

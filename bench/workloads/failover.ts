@@ -53,8 +53,8 @@ async function failOver(cluster: Cluster, value: string, isRestarted: boolean) {
 async function measure(context: Context, row: "failover" | "leader-restart") {
   const { inOrder, record, fail } = context;
   const isRestarted = row === "leader-restart";
-  const shape = { servers: 3, hasDefaultTimeouts: isRestarted };
-  await forEachRound(context, shape, async (clusters, round) => {
+  const options = { hasDefaultTimeouts: isRestarted };
+  await forEachRound(context, "s1 s2 s3", options, async (clusters, round) => {
     await sleep(PAUSE_MS);
     for (const cluster of inOrder(round, clusters)) {
       const { name } = cluster.product;

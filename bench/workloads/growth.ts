@@ -116,7 +116,7 @@ async function measure(
   await first.waitUntilWritable();
   await restoreLargeState(first.address, { keyCount });
 
-  await first.stop();
+  await first.kill();
   const restart = await timeStart(first, `/v1/kv/${keyAt(keyCount - 1)}`);
   const p99 = await measureP99(first, keyCount, settings);
   const memory = first.program.residentMB();
@@ -150,7 +150,7 @@ export const growthWorkload: Comparison<GrowthSettings> = {
     for (let round = 1; round <= rounds; round += 1) {
       for (const keyCount of KEY_COUNTS.filter((count) => count <= settings.maxKeys)) {
         for (const product of inOrder(round, products)) {
-          const cluster = new Cluster(product, directory, { servers: 2, bootstrapServers: 1 });
+          const cluster = new Cluster(product, directory, "s1 s2", { bootstrapCount: 1 });
           try {
             const { privateMB, ...figures } = await measure(cluster, keyCount, settings);
             for (const [name, value] of Object.entries(figures)) {

@@ -36,8 +36,7 @@ export const idleWorkload: Comparison = {
   async run({ products, rounds, directory, record }) {
     const clusters = [];
     for (const _ of range(rounds)) {
-      const start = (product: Product) =>
-        new Cluster(product, directory, { servers: 3, clients: 1 }).start();
+      const start = (product: Product) => new Cluster(product, directory, "s1 s2 s3 c1").start();
       clusters.push(...(await Promise.all(products.map(start))));
     }
     await sleep(1000 * WARM_UP_SECONDS);

@@ -161,7 +161,7 @@ const row = (title: string, agentOf: (cluster: Cluster) => Agent) => ({
   agentOf,
 });
 const rows = {
-  "overload-server": row("Load at the server, p99", ({ agents }) => agents[0]),
+  "overload-server": row("Load at the server, p99", ({ servers }) => servers[0]),
   "overload-client": row("Load at the client agent, p99", (cluster) => cluster.client()),
 };
 
@@ -176,7 +176,7 @@ export const overloadWorkload: Comparison = {
   rows,
   async run(context) {
     const { inOrder, record, fail } = context;
-    await forEachRound(context, { clients: 1 }, async (clusters, round) => {
+    await forEachRound(context, "s1 c1", {}, async (clusters, round) => {
       for (const cluster of clusters) {
         await sendAll(cluster.servers[0].url, [
           ...range(200).map((i) => registration(SERVICES + i, "web", "web")),

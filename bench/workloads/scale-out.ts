@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
+import { namesOf } from "../../test/interop/harness/starter.ts";
 import { Cluster, type Agent } from "../harness/cluster.ts";
 import { send, waitFor } from "../harness/requests.ts";
 import { range, registration, VALUE } from "../harness/workload-data.ts";
@@ -126,8 +127,8 @@ async function runRound(context: Context<ScaleOutSettings>, round: number) {
   const starts = SHAPES.flatMap(({ product: name, replicas }) => {
     const product = products.find((one) => one.name === name);
     if (product === undefined) return [];
-    const shape = { servers: VOTERS + replicas, replicas, limits: settings };
-    const cluster = new Cluster(product, directory, shape);
+    const layout = `${namesOf("s", VOTERS)} ${namesOf("r", replicas)}`;
+    const cluster = new Cluster(product, directory, layout, { limits: settings });
     return { name, replicas, cluster, prepared: prepare(cluster) };
   });
   await Promise.allSettled(starts.map(({ prepared }) => prepared));

@@ -180,7 +180,7 @@ export const serverWorkload: Comparison = {
   compares: ["previous", "etcd", "bare"],
   rows,
   async run(context) {
-    await forEachRound(context, {}, async (clusters, round) => {
+    await forEachRound(context, "s1", {}, async (clusters, round) => {
       const responses: HttpRequest[] = [];
       for (const cluster of clusters) await prepare(cluster, responses);
       await measureInTurns(context, context.inOrder(round, clusters), rows);

@@ -17,8 +17,8 @@ const BARE_GET = `require("node:net").connect(8500, process.argv[1])
   .write("GET /v1/kv/key HTTP/1.1\\r\\n\\r\\n")`;
 
 async function timeStart(product: Product, directory: string) {
-  const cluster = new Cluster(product, directory, { isDev: true });
-  const [agent] = cluster.agents;
+  const cluster = new Cluster(product, directory, "s1", { isDev: true });
+  const [agent] = cluster.servers;
   agent.start();
   await waitFor(`a leader of ${product.name}`, () => agent.isLeader(), { intervalMs: 2 });
   const startMs = performance.now() - agent.program.startedAt;
@@ -41,9 +41,7 @@ async function timeStart(product: Product, directory: string) {
 async function measureIdle({ products, rounds, directory, record }: Context) {
   const measure = async (product: Product) => {
     const hasClients = product.name !== "etcd" && product.name !== "bare";
-    const cluster = await new Cluster(product, directory, {
-      clients: hasClients ? 1 : 0,
-    }).start();
+    const cluster = await new Cluster(product, directory, hasClients ? "s1 c1" : "s1").start();
     await sleep(IDLE_SECONDS * 1000);
 
     const recordMemory = (id: string, { program }: Agent) =>

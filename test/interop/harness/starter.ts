@@ -60,7 +60,7 @@ interface Member extends Pick<Place, "name" | "address"> {
 }
 
 /** Returns the agents of a layout such as `s1 s2 s3 c1`. */
-export function parseLayout(layout: string): Layout<{ readonly name: string }> {
+export function parseLayout(layout: string): Required<Layout<{ readonly name: string }>> {
   const agents = (layout.match(/\S+/g) ?? []).map((name) => ({ name }));
   const clients = agents.filter(({ name }) => name.startsWith("c"));
   return { servers: agents.filter((agent) => !clients.includes(agent)), clients };
@@ -106,7 +106,8 @@ export abstract class Starter<Agent extends Member, Spec extends AgentSpec = Age
     let number = this.agents.length;
     const identify = (role: Place["role"], specs: readonly Spec[], list: Agent[]) =>
       specs.map((spec, at) => {
-        const name = spec.name ?? `${dc === "dc1" ? "" : `${dc}-`}${role[0]}${list.length + at + 1}`;
+        const name =
+          spec.name ?? `${dc === "dc1" ? "" : `${dc}-`}${role[0]}${list.length + at + 1}`;
         number += 1;
         return { spec, list, name, role, address: spec.address ?? plan.addressOf(number, name) };
       });
@@ -137,7 +138,9 @@ export abstract class Starter<Agent extends Member, Spec extends AgentSpec = Age
 }
 
 /** Returns the settings of a place as flags, without `-server`. */
-export const flagsOf = ({ settings: { server: _, ...settings } }: Place): string[] =>
-  Object.entries(settings).flatMap(([key, values]) =>
-    [values].flat().map((value) => `-${key.replaceAll("_", "-")}=${value}`),
-  );
+export const flagsOf = ({ settings }: Place): string[] =>
+  Object.entries(settings)
+    .filter(([key]) => key !== "server")
+    .flatMap(([key, values]) =>
+      [values].flat().map((one) => `-${key.replaceAll("_", "-")}=${one}`),
+    );

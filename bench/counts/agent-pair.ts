@@ -1,10 +1,12 @@
 /** A server and a client agent with mutual TLS, and ACLs that deny by default. */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { nextAddress } from "../../test/interop/harness/addresses.ts";
+import { parseLayout, Starter, type Place } from "../../test/interop/harness/starter.ts";
 import { retry } from "../mix/load.ts";
 import { SecureAgent } from "../mix/secure-agent.ts";
+import { mutualTlsOf } from "../harness/measured-agent.ts";
 import type { Command } from "../harness/processes.ts";
 
 export const START_LIMIT_MS = 120_000;
@@ -23,14 +25,16 @@ process.on("exit", () => {
   for (const directory of directories) rmSync(directory, { recursive: true, maxRetries: 3 });
 });
 
-export class AgentPair {
-  readonly server = new SecureAgent("server", 1, nextAddress());
-  readonly client = new SecureAgent("client", 1, nextAddress());
-  readonly agents = [this.server, this.client];
+export class AgentPair extends Starter<SecureAgent> {
+  readonly server: SecureAgent;
+  readonly client: SecureAgent;
   readonly #directory: string;
 
   /** @param parent receives a directory with all files, until this process exits */
   constructor(parent: string) {
+    super();
+    this.add(parseLayout("server-1 client-1"), { addressOf: nextAddress });
+    [this.server, this.client] = [this.agent("server-1"), this.agent("client-1")];
     this.#directory = mkdtempSync(join(parent, "rollcall-pair-"));
     directories.push(this.#directory);
 
@@ -40,14 +44,16 @@ export class AgentPair {
     execFileSync(rollcall, ["tls", "cert", "create", "-server"], options);
   }
 
+  protected create(place: Place) {
+    return new SecureAgent(place);
+  }
+
   pathOf(name: string) {
     return join(this.#directory, name);
   }
 
   spawn(agent: SecureAgent, command: Command) {
-    const file = this.pathOf(`${agent.name}.json`);
-    writeFileSync(file, JSON.stringify(this.#configOf(agent)));
-    agent.start([...command, "agent", `-config-file=${file}`], this.pathOf(`${agent.name}.log`));
+    agent.startWith(command, this.pathOf(agent.name), this.#configOf(agent));
   }
 
   /** Waits for the cluster, then creates the app's token and the checks `ttl-0`, `ttl-1`, …. */
@@ -67,37 +73,20 @@ export class AgentPair {
     }
   }
 
-  async stop() {
-    await Promise.all(this.agents.map((agent) => agent.stop("SIGKILL")));
-  }
-
-  #configOf({ name, role, address }: SecureAgent) {
+  #configOf({ name, role }: SecureAgent) {
     const isServer = role === "server";
     const tokens = {
       agent: MANAGEMENT_TOKEN,
       default: APP_TOKEN,
       ...(isServer && { initial_management: MANAGEMENT_TOKEN }),
     };
+    const tls = mutualTlsOf(this.#directory, "dc1-server-consul-0");
     return {
-      node_name: name,
-      bind_addr: address,
-      client_addr: address,
       data_dir: this.pathOf(name),
       log_level: "WARN",
       acl: { enabled: true, default_policy: "deny", tokens },
-      tls: {
-        internal_rpc: {
-          ca_file: this.pathOf("consul-agent-ca.pem"),
-          cert_file: this.pathOf("dc1-server-consul-0.pem"),
-          key_file: this.pathOf("dc1-server-consul-0-key.pem"),
-          verify_incoming: true,
-          verify_outgoing: true,
-          verify_server_hostname: true,
-        },
-      },
-      ...(isServer
-        ? { server: true, bootstrap_expect: 1 }
-        : { retry_join: [this.server.address], retry_interval: "200ms" }),
+      tls: { internal_rpc: { ...tls, verify_server_hostname: true } },
+      ...(!isServer && { retry_interval: "200ms" }),
     };
   }
 }

@@ -64,7 +64,7 @@ async function measure(probes: Probes, operation: Operation) {
 
 async function measureAll(checkout: string) {
   // The work on paths depends on their length, so this ignores TMPDIR.
-  const pair = new AgentPair("/dev/shm");
+  await using pair = new AgentPair("/dev/shm");
   const probes = new Probes(pair);
   try {
     await probes.start(checkout);
@@ -82,8 +82,6 @@ async function measureAll(checkout: string) {
   } catch (error) {
     for (const agent of pair.agents) if (agent.wasStarted) console.error(agent.program.endOfLog());
     throw error;
-  } finally {
-    await pair.stop();
   }
 }
 

@@ -3,19 +3,18 @@
  * gossip. Applications use plain HTTP to the agent on their machine. Consul and Rollcall get the
  * same configuration.
  */
-import { execFile } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 
-import { nonEmpty, required } from "../../scripts/required.ts";
+import { required } from "../../scripts/required.ts";
+import { namesOf, parseLayout, Starter, type Place } from "../../test/interop/harness/starter.ts";
 import type { Limits } from "../harness/control-group.ts";
+import { COMMON_CONFIG, mutualTlsOf, runTls } from "../harness/measured-agent.ts";
 import type { Command } from "../harness/processes.ts";
 import { retry } from "./load.ts";
 import { SecureAgent } from "./secure-agent.ts";
 
-const SERVERS = 3;
 const TRANSACTION_OPERATIONS = 64;
 const START_LIMIT_MS = 120_000;
 const REMOVE_ALL = { recursive: true, force: true, maxRetries: 3 };
@@ -38,10 +37,9 @@ export interface SecureClusterOptions {
   readonly limits?: Limits;
 }
 
-export class SecureCluster {
+export class SecureCluster extends Starter<SecureAgent> {
   managementToken = randomUUID();
-  readonly servers: readonly [SecureAgent, ...SecureAgent[]];
-  readonly clients: readonly SecureAgent[];
+  declare readonly servers: [SecureAgent, ...SecureAgent[]];
   #options;
   /**
    * In production each agent has its own disk. Here the servers share one, and the clients keep
@@ -52,21 +50,18 @@ export class SecureCluster {
   gossipKey = randomBytes(32).toString("base64");
 
   constructor(options: SecureClusterOptions) {
+    super();
     this.#options = options;
     const subnet = ++lastSubnet;
-    const agents = Array.from({ length: SERVERS + options.clients }, (_, i) => {
-      const address = `127.9.${subnet}.${i + 1}`;
-      return i < SERVERS
-        ? new SecureAgent("server", i + 1, address, options.limits)
-        : new SecureAgent("client", i + 1 - SERVERS, address, options.limits);
+    this.add(parseLayout(`server-1 server-2 server-3 ${namesOf("client-", options.clients)}`), {
+      addressOf: (number) => `127.9.${subnet}.${number}`,
+      peers: (servers) => servers,
     });
     process.on("exit", () => rmSync(this.#clientsDirectory, REMOVE_ALL));
-    this.servers = nonEmpty(agents.slice(0, SERVERS));
-    this.clients = agents.slice(SERVERS);
   }
 
-  get agents() {
-    return [...this.servers, ...this.clients];
+  protected create(place: Place) {
+    return new SecureAgent(place, this.#options.limits);
   }
 
   async start() {
@@ -78,7 +73,7 @@ export class SecureCluster {
   /** Creates the certificate authority, and the certificates of the agents. */
   async createAuthority() {
     mkdirSync(this.pathOf(""), { recursive: true });
-    await this.#run("tls", "ca", "create");
+    await runTls(this.#options.command, this.pathOf(""), "ca", "create");
     await this.createCertificates();
   }
 
@@ -87,7 +82,7 @@ export class SecureCluster {
   }
 
   async killServers() {
-    await Promise.all(this.servers.map((server) => server.stop("SIGKILL")));
+    await Promise.all(this.servers.map((server) => server.kill()));
   }
 
   /**
@@ -148,7 +143,7 @@ export class SecureCluster {
   /** Creates or replaces the certificates of the agents, and their keys. */
   async createCertificates() {
     for (const role of ["server", "client"]) {
-      await this.#run("tls", "cert", "create", `-${role}`);
+      await runTls(this.#options.command, this.pathOf(""), "cert", "create", `-${role}`);
       for (const end of [".pem", "-key.pem"]) {
         renameSync(this.pathOf(`dc1-${role}-consul-0${end}`), this.pathOf(role + end));
       }
@@ -156,13 +151,13 @@ export class SecureCluster {
   }
 
   async restart(agent: SecureAgent, signal: NodeJS.Signals = "SIGTERM") {
-    await agent.stop(signal);
+    await agent.kill(signal);
     this.#spawn(agent);
     await this.#waitUntilReady(agent);
   }
 
   async stop() {
-    await Promise.all(this.agents.map((agent) => agent.stop("SIGKILL")));
+    await this[Symbol.asyncDispose]();
     for (const { group } of this.agents) group?.remove();
     for (const directory of [this.pathOf(""), this.#clientsDirectory]) {
       rmSync(directory, REMOVE_ALL);
@@ -177,17 +172,10 @@ export class SecureCluster {
     return role === "server" ? this.pathOf(name) : join(this.#clientsDirectory, name);
   }
 
-  #run(...words: string[]) {
-    const [program, ...args] = [...this.#options.command, ...words];
-    return promisify(execFile)(program, args, { cwd: this.pathOf("") });
-  }
-
   #spawn(agent: SecureAgent) {
     const { command, directory } = this.#options;
-    const file = this.pathOf(`${agent.name}.json`);
-    writeFileSync(file, JSON.stringify(this.#configOf(agent)));
     const log = join(directory, `${agent.name}.log`);
-    agent.start([...command, "agent", `-config-file=${file}`], log);
+    agent.startWith(command, this.pathOf(agent.name), this.#configOf(agent), { log });
   }
 
   #waitUntilReady(agent: SecureAgent) {
@@ -199,7 +187,7 @@ export class SecureCluster {
     });
   }
 
-  #configOf({ name, role, address, token }: SecureAgent) {
+  #configOf({ name, role, token }: SecureAgent) {
     const isServer = role === "server";
     const tokens = {
       agent: token,
@@ -207,30 +195,17 @@ export class SecureCluster {
       ...(isServer && { initial_management: this.managementToken }),
     };
     return {
-      node_name: name,
-      bind_addr: address,
-      client_addr: address,
+      ...COMMON_CONFIG,
       data_dir: this.dataDirectoryOf({ name, role }),
-      retry_join: this.servers.map((server) => server.address),
       retry_interval: "1s",
       leave_on_terminate: false,
-      log_level: "WARN",
-      disable_update_check: true,
       ports: { https: 8501 },
-      limits: { http_max_conns_per_client: 10_000 },
       encrypt: this.gossipKey,
       acl: { enabled: true, default_policy: "deny", tokens },
       tls: {
-        defaults: {
-          ca_file: this.pathOf("consul-agent-ca.pem"),
-          cert_file: this.pathOf(`${role}.pem`),
-          key_file: this.pathOf(`${role}-key.pem`),
-          verify_incoming: true,
-          verify_outgoing: true,
-        },
+        defaults: mutualTlsOf(this.pathOf(""), role),
         internal_rpc: { verify_server_hostname: true },
       },
-      ...(isServer && { server: true, bootstrap_expect: SERVERS }),
       ...this.#options.config,
     };
   }

@@ -2,27 +2,22 @@
  * Three datacenters behind slow links, with ACLs that deny by default, mutual TLS and encrypted
  * gossip. Consul and Rollcall get the same configuration.
  */
-import { execFile } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { Machines } from "../../test/interop/harness/machines.ts";
 import { SlowLinks } from "../../test/interop/harness/slow-links.ts";
+import { parseLayout, Starter, type Place } from "../../test/interop/harness/starter.ts";
 import { nonEmpty } from "../../scripts/required.ts";
-import { Program, type Command } from "../harness/processes.ts";
+import { COMMON_CONFIG, MeasuredAgent, mutualTlsOf, runTls } from "../harness/measured-agent.ts";
+import type { Command } from "../harness/processes.ts";
 import { send, waitFor, type HttpRequest } from "../harness/requests.ts";
 import { putJson } from "../harness/workload-data.ts";
 import type { WanSettings } from "./settings.ts";
 
-/** The agents, by their names. `dc1` is the primary datacenter. */
-const AGENTS = {
-  "dc1-server": { datacenter: "dc1", role: "server" },
-  "dc2-server": { datacenter: "dc2", role: "server" },
-  "dc2-client": { datacenter: "dc2", role: "client" },
-  "dc3-server": { datacenter: "dc3", role: "server" },
-} as const;
-export type AgentName = keyof typeof AGENTS;
+/** The agents, by their datacenters. `dc1` is the primary datacenter. */
+const LAYOUTS = { dc1: "server", dc2: "server client", dc3: "server" };
+export type AgentName = `${keyof typeof LAYOUTS}-server` | "dc2-client";
 
 export const OWNER: AgentName = "dc1-server";
 /** The agents outside of `dc1`. */
@@ -49,9 +44,7 @@ export async function withFederation(
   { roundTripMs, megabitsPerSecond, lossPercent }: WanSettings,
   use: (federation: Federation) => Promise<void>,
 ) {
-  const sites = ["dc1", "dc2", "dc3"].map((datacenter) =>
-    ALL_AGENTS.filter((name) => AGENTS[name].datacenter === datacenter),
-  );
+  const sites = Object.keys(LAYOUTS).map((dc) => ALL_AGENTS.filter((name) => name.startsWith(dc)));
   await using machines = await Machines.create(ALL_AGENTS);
   await using links = await SlowLinks.create(machines, sites, {
     delayMs: roundTripMs / 2,
@@ -63,16 +56,27 @@ export async function withFederation(
   await use(federation);
 }
 
-export class Federation implements AsyncDisposable {
+export class Federation extends Starter<MeasuredAgent> {
   readonly links: SlowLinks;
   readonly #options: FederationOptions;
   readonly #managementToken = randomUUID();
   readonly #gossipKey = randomBytes(32).toString("base64");
-  readonly #programs: Program[] = [];
 
   constructor(options: FederationOptions) {
+    super();
     this.links = options.links;
     this.#options = options;
+    for (const [dc, layout] of Object.entries(LAYOUTS)) {
+      this.add(parseLayout(layout), {
+        dc,
+        joinWan: dc === "dc1" ? [] : [this.address(OWNER)],
+        addressOf: (_, name) => options.machines.address(`${dc}-${name}`),
+      });
+    }
+  }
+
+  protected create(place: Place) {
+    return new MeasuredAgent({ ...place, name: `${place.settings.datacenter}-${place.name}` });
   }
 
   /** Starts the agents, and waits until each reaches `dc1` and accepts its tokens. */
@@ -124,51 +128,29 @@ export class Federation implements AsyncDisposable {
     return nonEmpty(tokens);
   }
 
-  async [Symbol.asyncDispose]() {
-    await Promise.all(this.#programs.map((program) => program.stop()));
-  }
-
   async #createCertificates() {
     const { command, directory } = this.#options;
-    const [program, ...args] = command;
-    const tls = (...words: string[]) =>
-      promisify(execFile)(program, [...args, "tls", ...words], { cwd: directory });
-    await tls("ca", "create");
-    for (const { role, datacenter } of Object.values(AGENTS)) {
-      await tls("cert", "create", `-${role}`, `-dc=${datacenter}`);
+    await runTls(command, directory, "ca", "create");
+    for (const { role, settings } of this.agents) {
+      await runTls(command, directory, "cert", "create", `-${role}`, `-dc=${settings.datacenter}`);
     }
   }
 
   #spawn(name: AgentName) {
     const { command, directory, machines } = this.#options;
-    const file = join(directory, `${name}.json`);
-    writeFileSync(file, JSON.stringify(this.#configOf(name)));
-    const words = [...machines.commandPrefix(name), ...command, "agent", `-config-file=${file}`];
-    this.#programs.push(new Program(nonEmpty(words), join(directory, `${name}.log`)));
+    const agent = this.agent(name);
+    const words = [...machines.commandPrefix(name), ...command];
+    agent.startWith(words, join(directory, name), this.#configOf(agent));
   }
 
-  #configOf(name: AgentName) {
-    const { datacenter, role } = AGENTS[name];
-    const pathOf = (file: string) => join(this.#options.directory, file);
+  #configOf({ name, role }: MeasuredAgent) {
+    const { directory } = this.#options;
     const token = this.#managementToken;
     const tokens = { agent: token, ...(role === "server" && { replication: token }) };
-    const ofServer = {
-      server: true,
-      bootstrap_expect: 1,
-      retry_join_wan: name === OWNER ? [] : [this.address(OWNER)],
-      retry_interval_wan: "1s",
-    };
-    const ofClient = { retry_join: [this.address(`${datacenter}-server`)], retry_interval: "1s" };
     return {
-      node_name: name,
-      datacenter,
+      ...COMMON_CONFIG,
       primary_datacenter: "dc1",
-      bind_addr: this.address(name),
-      client_addr: this.address(name),
-      data_dir: pathOf(name),
-      log_level: "WARN",
-      disable_update_check: true,
-      limits: { http_max_conns_per_client: 10_000 },
+      data_dir: join(directory, name),
       encrypt: this.#gossipKey,
       acl: {
         enabled: true,
@@ -177,16 +159,10 @@ export class Federation implements AsyncDisposable {
         tokens: { ...tokens, ...(name === OWNER && { initial_management: token }) },
       },
       tls: {
-        defaults: {
-          ca_file: pathOf("consul-agent-ca.pem"),
-          cert_file: pathOf(`${name}-consul-0.pem`),
-          key_file: pathOf(`${name}-consul-0-key.pem`),
-          verify_incoming: true,
-          verify_outgoing: true,
-        },
+        defaults: mutualTlsOf(directory, `${name}-consul-0`),
         internal_rpc: { verify_server_hostname: true },
       },
-      ...(role === "server" ? ofServer : ofClient),
+      [role === "server" ? "retry_interval_wan" : "retry_interval"]: "1s",
     };
   }
 }

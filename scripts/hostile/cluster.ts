@@ -2,19 +2,20 @@
  * A cluster of three server processes, and what an operator sees of them: memory, exits, elections
  * and log lines.
  */
-import { spawn, type ChildProcess } from "node:child_process";
-import { createReadStream, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { createReadStream, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { MeasuredAgent } from "../../bench/harness/measured-agent.ts";
+import { Starter, type Place } from "../../test/interop/harness/starter.ts";
 
 const ROLLCALL =
   process.env.ROLLCALL ?? fileURLToPath(new URL("../../bin/rollcall", import.meta.url));
 const DEADLINE_MS = 120_000;
 const SAMPLE_MS = 200;
 /** Blocking queries return at once, so that they do not delay the requests behind them. */
-const SHORT_QUERIES = ['-hcl=default_query_time = "20ms"', '-hcl=max_query_time = "20ms"'];
+const SHORT_QUERIES = { default_query_time: "20ms", max_query_time: "20ms" };
 /** Records with a stack are unexpected errors. */
 const STACK = /\\n +at /;
 const ERRORS_MAX = 20;
@@ -24,23 +25,21 @@ export interface Server {
   readonly host: string;
 }
 
-interface ServerProcess extends Server {
-  readonly child: ChildProcess;
-  readonly log: string;
+class ServerProcess extends MeasuredAgent {
   /** The number of bytes of the log that were read. */
-  logOffset: number;
+  logOffset = 0;
   /** The highest resident memory in the current measurement. */
-  peakBytes: number;
+  peakBytes = 0;
 }
 
-export const SERVERS: readonly Server[] = [1, 2, 3].map((number) => ({
-  name: `s${number}`,
-  host: `127.0.0.${number}`,
+const hostOf = (number: number) => `127.0.0.${number}`;
+export const SERVERS: readonly Server[] = [1, 2, 3].map((n) => ({
+  name: `s${n}`,
+  host: hostOf(n),
 }));
 
-export class Cluster {
+export class Cluster extends Starter<ServerProcess> {
   #directory = mkdtempSync(join(tmpdir(), "rollcall-hostile-"));
-  #servers: ServerProcess[] = [];
   #sampling: NodeJS.Timeout | undefined;
   #isStopping = false;
   /** A description of each unexpected exit of a server. */
@@ -48,43 +47,26 @@ export class Cluster {
 
   /** @param key the gossip key in base64, or undefined */
   async start(key: string | undefined) {
-    const joins = SERVERS.map(({ host }) => `-retry-join=${host}`);
-    for (const { name, host } of SERVERS) {
-      const data = join(this.#directory, name);
+    this.add({ servers: SERVERS }, { addressOf: hostOf, peers: (servers) => servers });
+    for (const server of this.servers) {
+      const data = join(this.#directory, server.name);
       mkdirSync(data);
-      const log = `${data}.log`;
-      const output = openSync(log, "a");
-      const argv = [
-        "agent",
-        "-server",
-        "-bootstrap-expect=3",
-        `-node=${name}`,
-        `-bind=${host}`,
-        `-client=${host}`,
-      ];
-      const encryption = key === undefined ? [] : [`-encrypt=${key}`];
-      const flags = [
-        ...argv,
-        `-data-dir=${data}`,
-        "-retry-interval=1s",
-        "-log-json",
-        ...joins,
-        ...encryption,
-        ...SHORT_QUERIES,
-      ];
-      const child = spawn(ROLLCALL, flags, { stdio: ["ignore", output, output] });
-      const server = { name, host, child, log, logOffset: 0, peakBytes: 0 };
-      child.on("exit", (code, signal) => {
-        if (!this.#isStopping) this.exits.push(`${name} exited: ${code ?? signal}`);
+      const config = { data_dir: data, retry_interval: "1s", log_json: true, encrypt: key };
+      server.startWith([ROLLCALL], data, { ...config, ...SHORT_QUERIES }, { env: process.env });
+      server.program.child.on("exit", (code, signal) => {
+        if (!this.#isStopping) this.exits.push(`${server.name} exited: ${code ?? signal}`);
       });
-      this.#servers.push(server);
     }
     this.#sampling = setInterval(() => {
-      for (const server of this.#servers) {
+      for (const server of this.servers) {
         server.peakBytes = Math.max(server.peakBytes, residentBytes(server));
       }
     }, SAMPLE_MS);
     await this.#waitForCatalog();
+  }
+
+  protected create(place: Place) {
+    return new ServerProcess(place);
   }
 
   get directory() {
@@ -93,11 +75,11 @@ export class Cluster {
 
   /** Starts a measurement. `finish` returns the changes since then. */
   async measure() {
-    const before = this.#servers.map(residentBytes);
+    const before = this.servers.map(residentBytes);
     const startedAt = performance.now();
     const term = await this.#term();
     await this.#readLogs();
-    for (const server of this.#servers) server.peakBytes = 0;
+    for (const server of this.servers) server.peakBytes = 0;
     return {
       finish: async () => {
         const seconds = (performance.now() - startedAt) / 1000;
@@ -107,7 +89,7 @@ export class Cluster {
           elections: (await this.#term().catch(() => Number.NaN)) - term,
           messages,
           errors,
-          memory: this.#servers.map((server, i) => ({
+          memory: this.servers.map((server, i) => ({
             beforeBytes: before[i] ?? 0,
             peakBytes: server.peakBytes,
             afterBytes: residentBytes(server),
@@ -121,7 +103,7 @@ export class Cluster {
   stop(isFailed: boolean) {
     clearInterval(this.#sampling);
     this.#isStopping = true;
-    for (const { child } of this.#servers) child.kill("SIGKILL");
+    for (const server of this.servers) void server.kill();
     if (!isFailed) rmSync(this.#directory, { recursive: true, force: true });
   }
 
@@ -154,10 +136,10 @@ export class Cluster {
   async #readLogs() {
     const messages = new Map<string, number>();
     const errors: string[] = [];
-    for (const server of this.#servers) {
+    for (const server of this.servers) {
       let rest = "";
       const options = { start: server.logOffset, encoding: "latin1" } as const;
-      const chunks: AsyncIterable<string> = createReadStream(server.log, options);
+      const chunks: AsyncIterable<string> = createReadStream(server.program.log, options);
       for await (const chunk of chunks) {
         server.logOffset += chunk.length;
         const records = (rest + chunk).split("\n");
@@ -185,11 +167,9 @@ async function fetchNodeCount(host: string) {
   }
 }
 
-function residentBytes({ child }: ServerProcess) {
+function residentBytes({ program }: ServerProcess) {
   try {
-    const [, kibibytes] =
-      /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${child.pid}/status`, "utf8")) ?? [];
-    return Number(kibibytes ?? 0) * 1024;
+    return program.residentMB() * 1e6 || 0;
   } catch {
     return 0;
   }

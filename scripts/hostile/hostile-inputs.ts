@@ -153,8 +153,6 @@ const key = options.encrypt ? Buffer.alloc(32, 9) : undefined;
 const cluster = new Cluster();
 let isFailed = true;
 process.on("exit", () => cluster.stop(isFailed));
-process.on("SIGINT", () => process.exit(130));
-process.on("SIGTERM", () => process.exit(143));
 await cluster.start(key?.toString("base64"));
 const client = fork(fileURLToPath(new URL("honest-client.ts", import.meta.url)), [
   String(deadlineS * 1000),

@@ -164,6 +164,7 @@ process.once("exit", () => {
 startAgent(server, ["-dev"]);
 await waitUntilReady();
 for (let round = 1; round <= ROUNDS; round++) await sendRequests(round);
+// oxlint-disable-next-line clusters/use-the-starter -- the agent runs in this process
 const joined = `-retry-join=${HOST}:${server["serf-lan"]}`;
 startAgent(client, [`-data-dir=${dataDir}`, "-node=client", `-bind=${HOST}`, joined]);
 target = client;

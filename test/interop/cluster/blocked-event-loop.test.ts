@@ -33,6 +33,7 @@ test("marks no member as failed after its event loop was blocked for five second
     `-bind=${address}`,
     `-client=${address}`,
     `-data-dir=${createDirectory()}`,
+    // oxlint-disable-next-line clusters/use-the-starter -- the agent runs in this process
     `-retry-join=${cluster.agent("s1").address}`,
     "-retry-interval=1s",
     // A slow member still responds in time, and a probe still expires while the event loop is

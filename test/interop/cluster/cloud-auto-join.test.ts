@@ -188,6 +188,7 @@ describe("OpenStack", () => {
     test(`${implementation} finds the servers with the same arguments`, { tags }, async () => {
       const api = await listen(createServer(respond));
       const login = `auth_url=http://${api}/v3 user_name=u password=p domain_name=d project_id=p1`;
+      // oxlint-disable-next-line clusters/use-the-starter -- tests this flag of one agent
       const flags = [`-retry-join=provider=os tag_key=role tag_value=consul ${login}`];
       await using agent = new AgentProcess("dev", { implementation, flags });
       await expect.poll(() => agent.output).toContain(`servers="${addresses[0]} ${addresses[1]}"`);
@@ -224,6 +225,7 @@ describe("multicast DNS", { tags: ["root-namespaces"] }, () => {
           implementation,
           address: machines.address("client"),
           command: [...machines.commandPrefix("client"), PROGRAMS[implementation]],
+          // oxlint-disable-next-line clusters/use-the-starter -- tests this flag of one agent
           flags: ["-retry-join=provider=mdns service=_consul._tcp timeout=1s v6=false"],
         });
         await expect

@@ -65,6 +65,7 @@ beforeAll(async () => {
     `-client=${FOLLOWER}`,
     SETTINGS,
     `-data-dir=${createDirectory()}`,
+    // oxlint-disable-next-line clusters/use-the-starter -- the agent runs in this process
     `-retry-join=${LEADER}`,
     "-retry-interval=1s",
   ];

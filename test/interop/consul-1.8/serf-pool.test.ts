@@ -78,6 +78,7 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
         RollcallNode.start(name, at(host), { ...keyringOption(key), tags: { side: "rollcall" } });
 
       await using serf1 = startSerfAgent("serf-1", 1, "-event-handler=query:uptime=echo -n 35m");
+      // oxlint-disable-next-line clusters/use-the-starter -- an agent of Serf
       await using serf2 = startSerfAgent("serf-2", 2, `-retry-join=${at(1)}`, "-tag=side=serf");
       await using node1 = await startRollcallNode("rollcall-1", 3);
       await using node2 = await startRollcallNode("rollcall-2", 4);
@@ -138,6 +139,7 @@ describe.concurrent("a pool of Serf agents and Rollcall nodes", () => {
         "serf-2": "failed side=serf",
         "rollcall-2": "failed side=rollcall",
       });
+      // oxlint-disable-next-line clusters/use-the-starter -- an agent of Serf
       await using restartedSerf2 = startSerfAgent("serf-2", 2, `-retry-join=${at(3)}`);
       await using restartedNode2 = await startRollcallNode("rollcall-2", 4);
       await restartedSerf2.waitUntilReady();

@@ -58,7 +58,9 @@ async function startServers(dc: string, count: number, replicationToken = "root"
         `-client=${address}`,
         `-data-dir=${createDirectory()}`,
         `-bootstrap-expect=${count}`,
+        // oxlint-disable-next-line clusters/use-the-starter -- the agent runs in this process
         ...addresses.slice(0, at).map((other) => `-retry-join=${other}`),
+        // oxlint-disable-next-line clusters/use-the-starter -- the agent runs in this process
         ...(dc === "frankfurt" ? [] : [`-retry-join-wan=${HOME}`]),
         `-hcl=primary_datacenter = "frankfurt"`,
         `-hcl=acl { enabled = true, default_policy = "deny", enable_token_replication = true, tokens { ${tokens} } }`,

@@ -18,16 +18,10 @@ for (const consul of ["consul-1.8", "consul-1.16"] as const) {
     { tags: tagsOf(consul) },
     async () => {
       await using machines = await Machines.create(AGENTS);
-      const onMachine = (name: string) => {
-        const implementation = name.startsWith("app") ? "rollcall" : consul;
-        const command = [...machines.commandPrefix(name), PROGRAMS[implementation]];
-        return { name, address: machines.address(name), implementation, command } as const;
-      };
-      await using cluster = new Cluster({ servers: [onMachine("s1")] });
-      const server = cluster.agent("s1");
-      const client = cluster.addClient(onMachine("c1"));
-      const app11 = cluster.addClient(onMachine("app-11"));
-      const app12 = cluster.addClient(onMachine("app-12"));
+      await using cluster = new Cluster({ machines, servers: [consul] });
+      const [server, client] = [cluster.agent("s1"), cluster.addClient(consul)];
+      const app11 = cluster.addClient({ name: "app-11" });
+      const app12 = cluster.addClient({ name: "app-12" });
       const iptables = async (rule: string): Promise<void> => {
         const command = [...machines.commandPrefix("app-12"), "iptables", ...rule.split(" ")];
         expect((await run(command)).code).toBe(0);

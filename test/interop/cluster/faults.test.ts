@@ -13,7 +13,6 @@ import {
   DEADLINE_MS,
   eventually,
   http,
-  ROLLCALL,
 } from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
 
@@ -24,7 +23,7 @@ const ALL = [...SERVERS, ...CLIENTS];
 const SYNC_DEADLINE_MS = 2 * 60_000 + DEADLINE_MS;
 
 describe("a datacenter of five machines recovers", () => {
-  const dataDirectories: Record<string, string> = {};
+  let dataDirectories: Map<string, string>;
   /** IDs of the services that each client has acknowledged. */
   const registered = new Map(CLIENTS.map((name) => [name, new Set<string>()]));
   let machines: Machines;
@@ -33,13 +32,12 @@ describe("a datacenter of five machines recovers", () => {
   const at = (name: string): string => machines.address(name);
   /** Starts all agents with the current addresses of the machines. */
   function startAll(): void {
-    const onMachine = (name: string) => ({
-      name,
-      address: at(name),
-      command: [...machines.commandPrefix(name), ROLLCALL],
-      dataDirectory: (dataDirectories[name] ??= createDirectory()),
+    const agentOf = (name: string) => ({ name, dataDirectory: dataDirectories.get(name)! });
+    cluster = new Cluster({
+      machines,
+      servers: SERVERS.map(agentOf),
+      clients: CLIENTS.map(agentOf),
     });
-    cluster = new Cluster({ servers: SERVERS.map(onMachine), clients: CLIENTS.map(onMachine) });
   }
   const start = (name: string): void => cluster.agent(name).start();
   const kill = async (names: readonly string[]): Promise<void> => {
@@ -98,25 +96,15 @@ describe("a datacenter of five machines recovers", () => {
       expect(nodes.map(({ Node }) => Node).sort()).toEqual([...ALL].sort());
     }
   }
-  /** Waits until all agents respond, and the servers report the same leader. */
-  async function waitForCommonLeader(): Promise<void> {
-    await eventually(
-      "there is a leader",
-      () => Promise.all(SERVERS.map((name) => cluster.agent(name).fetchLeader())),
-      ([first, ...others]) => first !== "" && others.every((leader) => leader === first),
-    );
-    for (const name of CLIENTS) {
-      await eventually(`${name} responds`, () => http(at(name), "/v1/agent/self"), Boolean);
-    }
-  }
 
   beforeAll(async () => {
     machines = await Machines.create(ALL);
     return () => machines[Symbol.asyncDispose]();
   });
   beforeAll(async () => {
+    dataDirectories = new Map(ALL.map((name) => [name, createDirectory()]));
     startAll();
-    await waitForCommonLeader();
+    await cluster.waitForLeader();
     await registerEverywhere("first");
     await waitForAgreement("the start");
   });
@@ -128,7 +116,7 @@ describe("a datacenter of five machines recovers", () => {
     expect((await http(at("c2"), path, { method: "PUT" })).status).toBe(200);
     expect(await readAgent("c2")).toContain("service:first-c2 critical");
     SERVERS.forEach(start);
-    await waitForCommonLeader();
+    await cluster.waitForLeader();
     await waitForAgreement("all servers were down");
   });
 
@@ -136,7 +124,7 @@ describe("a datacenter of five machines recovers", () => {
     await kill(ALL);
     for (const name of ALL) await machines.changeAddress(name);
     startAll();
-    await waitForCommonLeader();
+    await cluster.waitForLeader();
     await waitForAgreement("every address changed");
   });
 
@@ -149,7 +137,7 @@ describe("a datacenter of five machines recovers", () => {
         await kill([name]);
         await registerEverywhere(`without-${name}`);
         start(name);
-        await waitForCommonLeader();
+        await cluster.waitForLeader();
         await writers.waitForWrites(20);
       }
       await writers.stop();

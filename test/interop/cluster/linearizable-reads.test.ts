@@ -6,7 +6,7 @@
  * @module-tag root-namespaces
  */
 import { expect, test } from "vitest";
-import { Cluster, fetchRaftServers, IS_FULL_SIZE, ROLLCALL } from "../harness/index.ts";
+import { Cluster, fetchRaftServers, IS_FULL_SIZE } from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
 import { checkCalls, RegisterClients } from "./register-clients.ts";
 import { STABLE_FLAGS } from "./stable-cluster.ts";
@@ -25,13 +25,8 @@ const AGENTS = [...VOTERS, ...REPLICAS];
 
 test("followers and read replicas answer linearizable reads under partitions and pauses", async () => {
   await using machines = await Machines.create(AGENTS);
-  const onMachine = (name: string) => ({
-    name,
-    address: machines.address(name),
-    command: [...machines.commandPrefix(name), ROLLCALL],
-  });
-  await using cluster = new Cluster({ servers: VOTERS.map(onMachine), flags: STABLE_FLAGS });
-  for (const name of REPLICAS) cluster.addServer({ ...onMachine(name), flags: ["-read-replica"] });
+  await using cluster = new Cluster(VOTERS.join(" "), { machines, flags: STABLE_FLAGS });
+  for (const name of REPLICAS) cluster.addServer({ name, flags: ["-read-replica"] });
   const pause = async (agent: string): Promise<AsyncDisposable> => {
     const { child } = cluster.agent(agent).program;
     child.kill("SIGSTOP");

@@ -10,7 +10,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { Cluster, eventually, ROLLCALL, type AgentProcess } from "../harness/index.ts";
+import { Cluster, eventually, type AgentProcess } from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
 
 const NAMES = ["s1", "s2", "s3"];
@@ -31,13 +31,8 @@ const read = async (agent: AgentProcess): Promise<string> =>
 
 test("an acknowledged write survives a deposed leader and a server without its log", async () => {
   await using machines = await Machines.create(NAMES);
-  const servers = NAMES.map((name) => ({
-    name,
-    address: machines.address(name),
-    command: [...machines.commandPrefix(name), ROLLCALL],
-  }));
   const flags = ["-hcl=performance { raft_multiplier = 3 }"];
-  await using cluster = new Cluster({ servers, flags });
+  await using cluster = new Cluster(NAMES.join(" "), { machines, flags });
   const deposed = await cluster.waitForLeader();
   const others = cluster.servers.filter((server) => server !== deposed);
   const [damaged, intact] = others as [AgentProcess, AgentProcess];

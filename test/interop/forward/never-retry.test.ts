@@ -20,7 +20,6 @@ import {
   createDirectory,
   eventually,
   Program,
-  PROGRAMS,
   ROLLCALL,
   run,
   tagsOf,
@@ -112,13 +111,9 @@ async function startSecureCluster(machines: Machines, implementation: Implementa
   const inDirectory = ["env", `--chdir=${directory}`];
   await run([...inDirectory, ROLLCALL, "tls", "ca", "create"]);
   await run([...inDirectory, ROLLCALL, "tls", "cert", "create", "-server"]);
-  const agentOn = (name: string) => ({
-    name,
-    implementation,
-    address: machines.address(name),
-    command: [...machines.commandPrefix(name), PROGRAMS[implementation]],
-  });
+  const agentOn = (name: string) => ({ name, implementation });
   const cluster = new Cluster({
+    machines,
     servers: SERVERS.map(agentOn),
     clients: [...INSTANCES, "caller"].map(agentOn),
     flags: [`-hcl=${secureSettings(directory)}`],

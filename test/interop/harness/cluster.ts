@@ -3,7 +3,8 @@
  * joins the agents.
  */
 import { nextAddress } from "./addresses.ts";
-import { AgentProcess, type AgentOptions, type Implementation } from "./agent-process.ts";
+import { AgentProcess, PROGRAMS, type AgentOptions, type Implementation } from "./agent-process.ts";
+import type { Machines } from "./machines.ts";
 import { eventually } from "./programs.ts";
 import { flagsOf, parseLayout, Starter, type Joins, type Place, type Plan } from "./starter.ts";
 
@@ -22,6 +23,8 @@ export interface ClusterOptions extends Pick<Plan, "peers"> {
   readonly dc?: string;
   /** Whether the only server runs with `-dev`. */
   readonly isDev?: boolean;
+  /** Runs each agent on the machine with its name. Default: on loopback addresses. */
+  readonly machines?: Machines;
   /** Flags of all agents. */
   readonly flags?: readonly string[];
   readonly serverFlags?: readonly string[];
@@ -129,7 +132,15 @@ export class Cluster extends Starter<AgentProcess, ClusterAgent> {
   protected create(place: Place, spec: ClusterAgent): AgentProcess {
     const { name, role, address } = place;
     const { token, isDev, flags = [], serverFlags = [], clientFlags = [] } = this.#options;
-    const options = { ...(token && { token }), ...spec, name, address };
+    const prefix = this.#options.machines?.commandPrefix(name);
+    const command = prefix && [...prefix, PROGRAMS[spec.implementation ?? "rollcall"]];
+    const options = {
+      ...(token && { token }),
+      ...(command && { command }),
+      ...spec,
+      name,
+      address,
+    };
     const harnessFlags = [
       ...flagsOf(place),
       ...flags,
@@ -139,9 +150,10 @@ export class Cluster extends Starter<AgentProcess, ClusterAgent> {
   }
 
   #plan(bootstrapCount: number): Plan {
-    const { joinWan: wan = [], ...options } = this.#options;
+    const { joinWan: wan = [], machines, ...options } = this.#options;
     const joinWan = wan instanceof Cluster ? wan.servers.map(({ address }) => address) : wan;
-    return { dc: "dc1", ...options, joinWan, bootstrapCount, addressOf: nextAddress };
+    const addressOf = (_: number, name: string) => machines?.address(name) ?? nextAddress();
+    return { dc: "dc1", ...options, joinWan, bootstrapCount, addressOf };
   }
 }
 

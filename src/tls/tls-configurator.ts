@@ -117,9 +117,11 @@ export class TlsConfigurator {
    */
   isIssuedRefused = false;
   /**
-   * Time at which a server last closed a connection before its first reply, on the monotonic clock.
+   * The server that last closed a connection before its first reply, and when, on the monotonic
+   * clock. It is dropped if that server then can't be reached, because a firewall or a crash also
+   * closes connections.
    */
-  refusedAtMs = -Infinity;
+  lastRefusal: { readonly address: string; readonly atMs: number } | undefined;
   /** The files, with the issued certificate. */
   #loaded: LoadedTls;
   #mesh: MeshAuthorities | undefined;
@@ -435,7 +437,7 @@ export class TlsConfigurator {
 
   #refused(server: string, error: string): void {
     this.isIssuedRefused = true;
-    this.refusedAtMs = this.#options.platform.clock.now();
+    this.lastRefusal = { address: server, atMs: this.#options.platform.clock.now() };
     const { settings, rpc } = this.#loaded;
     const certificate =
       rpc.context.cert === undefined ? "without a certificate" : "with a certificate";
@@ -449,13 +451,18 @@ export class TlsConfigurator {
    * Connects from `bind_addr`, as Consul does: servers recognize each other by it, and firewalls
    * may require it.
    */
-  #dial(address: string, signal: AbortSignal): Promise<Duplex> {
+  async #dial(address: string, signal: AbortSignal): Promise<Duplex> {
     const { platform, config } = this.#options;
     const remote = ipAddress(address);
     const isAny = config.bindAddr === "0.0.0.0" || config.bindAddr === "::";
     const isSameFamily = config.bindAddr.includes(":") === remote.host.includes(":");
     const fromHost = !isAny && isSameFamily ? config.bindAddr : undefined;
-    return platform.network.connect(remote, { signal, fromHost });
+    try {
+      return await platform.network.connect(remote, { signal, fromHost });
+    } catch (error) {
+      if (this.lastRefusal?.address === address) this.lastRefusal = undefined;
+      throw error;
+    }
   }
 
   /** Returns the options of a connection to a server that follow from an encrypted pool. */

@@ -142,6 +142,19 @@ describe("an agent that cannot update the catalog", { tags: "ci" }, () => {
     expect(await dc.tagged()).toEqual(["c1 tls-failed"]);
   });
 
+  test("stops blaming TLS once it can't connect to the server that closed its connection", async () => {
+    await using dc = await startDatacenter({ hcl: TLS });
+    await dc.stop("c1");
+    await dc.install("c1", "other");
+    await dc.start("c1");
+    await dc.clock.run(1000);
+    expect(dc.log("c1")).toContain("before its first reply");
+
+    using _cut = dc.links.partition([hostOf("c1")], [hostOf("s1")], 8300);
+    await dc.clock.run(1.5 * MINUTE_MS);
+    expect(await dc.tagged()).toEqual(["c1 no-server"]);
+  });
+
   test("says so if it reaches no server, although it has nothing to write", async () => {
     await using dc = await startDatacenter();
     const cut = dc.links.partition([hostOf("c1")], [hostOf("s1")], 8300);

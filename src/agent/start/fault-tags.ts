@@ -190,6 +190,6 @@ function syncErrorOf({ tls, platform: { clock } }: Base, error: unknown): SyncEr
   // A server has replied, so the connection works, and the cluster lacks a leader.
   if (isNoLeader(error) || (!isOutage(error) && outcomeOf(error) === undefined)) return "no-leader";
   // With TLS 1.3, a server refuses a certificate after the handshake, by closing the connection.
-  const isRefused = clock.now() - tls.refusedAtMs < TLS_REFUSAL_MS;
+  const isRefused = clock.now() - (tls.lastRefusal?.atMs ?? -Infinity) < TLS_REFUSAL_MS;
   return isRefused || isTlsFailure(error) ? "tls-failed" : "no-server";
 }

@@ -39,3 +39,38 @@ test.each([
 
   expect(events.join(" ")).toBe(log);
 });
+
+test.each([
+  ["throws", () => expect.fail("a bug")],
+  ["rejects", () => Promise.reject(new Error("a bug"))],
+])("a followed query ends if the handler of its result %s", async (_, onResult) => {
+  const { clock } = simPlatform({ seed: 1 });
+  const errors: unknown[] = [];
+  const following = followQuery(clock, new AbortController().signal, {
+    read: async () => ({ index: 7 }),
+    onResult,
+    onError: (error) => void errors.push(error),
+    gapMs: 100,
+  });
+
+  await expect(clock.until(following, 5000)).rejects.toThrow("a bug");
+  expect(errors).toEqual([]);
+});
+
+test("a followed query handles no result that arrives after its abort", async () => {
+  const { clock } = simPlatform({ seed: 1 });
+  const stopped = new AbortController();
+  const handled: number[] = [];
+  const following = followQuery(clock, stopped.signal, {
+    gapMs: 100,
+    read: async (minIndex) => {
+      if (minIndex === 2) stopped.abort();
+      return { index: minIndex + 1 };
+    },
+    onResult: ({ index }) => void handled.push(index),
+    onError: () => {},
+  });
+
+  await clock.until(following, 5000);
+  expect(handled).toEqual([1, 2]);
+});

@@ -2,9 +2,17 @@
 import type { Clock } from "./platform.ts";
 import { backoffMs, pause } from "./timers.ts";
 
-export interface FollowedQuery {
-  /** Waits for a result with a greater index, and returns its index. With 0, it does not wait. */
-  readonly read: (minIndex: number) => Promise<number>;
+/** The index of a result, alone or with what `onResult` needs. */
+type Indexed = number | { readonly index: number };
+
+export interface FollowedQuery<Result extends Indexed> {
+  /**
+   * Waits for a result with a greater index. With 0, it does not wait. Whatever it throws counts as
+   * a failed query.
+   */
+  readonly read: (minIndex: number) => Promise<Result>;
+  /** Handles a result before the next query. An error here is a bug, so it is not retried. */
+  readonly onResult?: (result: Result) => Promise<void> | void;
   /** @param failureCount the number of failures in a row, from 1 */
   readonly onError: (error: unknown, failureCount: number) => void;
   /** Returns the pause after a failure. By default, it doubles from one second to 30. */
@@ -23,28 +31,37 @@ export interface FollowedQuery {
 /**
  * Runs a blocking query again and again, each time with the index of its last result. Resolves when
  * `signal` aborts.
+ *
+ * @throws the error of `onResult` or `onError`
  */
-export async function followQuery(
+export async function followQuery<Result extends Indexed>(
   clock: Clock,
   signal: AbortSignal,
-  { read, onError, retryMs = backoffMs, gapMs, firstIndex = 0, waitsAfterError }: FollowedQuery,
+  query: FollowedQuery<Result>,
 ): Promise<void> {
-  let minIndex = firstIndex;
+  const { read, onResult, onError, retryMs = backoffMs, gapMs, waitsAfterError } = query;
+  let minIndex = query.firstIndex ?? 0;
   let failureCount = 0;
 
   while (!signal.aborted) {
+    let result: Result;
     try {
-      const index = await read(minIndex);
-      // A lower index means that the servers have restored a snapshot. Start again from 0.
-      minIndex = index < minIndex ? 0 : index;
-      failureCount = 0;
-      if (gapMs !== undefined) await pause(clock, gapMs, signal);
+      result = await read(minIndex);
     } catch (error) {
       if (signal.aborted) return;
       if (waitsAfterError !== true) minIndex = 0;
       failureCount += 1;
       onError(error, failureCount);
       await pause(clock, retryMs(failureCount), signal);
+      continue;
     }
+    if (signal.aborted) return;
+
+    const index = typeof result === "number" ? result : result.index;
+    // A lower index means that the servers have restored a snapshot. Start again from 0.
+    minIndex = index < minIndex ? 0 : index;
+    failureCount = 0;
+    if (onResult !== undefined) await onResult(result);
+    if (gapMs !== undefined) await pause(clock, gapMs, signal);
   }
 }

@@ -372,6 +372,7 @@ export interface WatchOptions {
  * Passes the results of a blocking query to `onResult`, until the signal aborts.
  *
  * @param query sends it with the given options
+ * @throws the error of `onResult`
  */
 export function watchCatalog<T extends object>(
   { clock, logger, serverToken, signal }: WatchOptions,
@@ -391,9 +392,9 @@ export function watchCatalog<T extends object>(
       const MaxQueryTimeMs = serverToken !== undefined && Token === "" ? RETRY_MS : WAIT_MS;
       const options = { Token, MinQueryIndex, MaxQueryTimeMs };
       const { value, meta } = await query({ ...DEFAULT_QUERY, Consistency: "stale", ...options });
-      if (!signal.aborted) await onResult(value);
-      return meta.Index;
+      return { value, index: meta.Index };
     },
+    onResult: ({ value }) => onResult(value),
     onError: (error) =>
       logger.debug("Cannot read the catalog of external nodes", { error: messageOf(error) }),
   });

@@ -6,6 +6,7 @@ import { endpointsUnderTest, kvs, registration } from "../../server/endpoints/te
 import { SECOND } from "../../encoding/go/index.ts";
 import { ZERO_CHECK_DEFINITION, type HealthCheckDefinition } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
+import { watchCatalog } from "./external-node.ts";
 import { ExternalNodes, responsibleServer } from "./external-nodes.ts";
 
 const UPDATE_INTERVAL_MS = 60_000;
@@ -391,4 +392,17 @@ test("the zone of an IPv4-mapped address does not turn it into a name", async ()
   dc.register("db1", { TCP: "[::ffff:10.9.0.1%.example.com]:5432" });
   await dc.run(6000);
   expect(dc.statuses("db1")[0]).toMatch(/^up critical.* 10.9.0.1:5432: .*refused/);
+});
+
+test("an error in the handling of a result is not taken for a failed query", async () => {
+  const { platform, delegate } = endpointsUnderTest();
+  const { clock } = platform;
+  const { signal } = new AbortController();
+  const watching = watchCatalog(
+    { clock, logger: noLogger, serverToken: undefined, signal },
+    (options) => delegate.call("Health.NodeChecks", { ...options, Node: "db1" }),
+    () => expect.fail("a bug"),
+  );
+
+  await expect(clock.until(watching, 60_000)).rejects.toThrow("a bug");
 });

@@ -140,9 +140,9 @@ async function watchHealth(
         Object.entries<string>(blocking),
         signal,
       );
-      printIfChanged(report);
-      return Number(index);
+      return { report, index: Number(index) };
     },
+    onResult: ({ report }) => printIfChanged(report),
     onError: (error) => {
       if (!(error instanceof RollcallError)) throw error;
       printIfChanged(error.message);

@@ -4,7 +4,7 @@
  * has not accepted yet.
  */
 import { DrainNotice, jsonDecoder, list } from "../model/index.ts";
-import { backoffMs, deadlineSignal, pause, type Clock } from "../platform/index.ts";
+import { backoffMs, deadlineSignal, followQuery, pause, type Clock } from "../platform/index.ts";
 import type { SendGet } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
 
@@ -32,7 +32,18 @@ export class DrainingInstances implements Disposable {
 
   /** Follows the notices until it is disposed. */
   start(): void {
-    void this.#follow(this.#stopped.signal);
+    const { signal } = this.#stopped;
+    void followQuery(this.#clock, signal, {
+      gapMs: QUERY_INTERVAL_MS,
+      retryMs: (failureCount) => backoffMs(failureCount, RETRY),
+      read: async (minIndex) => {
+        const index = await this.#read(minIndex, signal);
+        if (index === 0) await pause(this.#clock, UNSUPPORTED_RETRY_MS - QUERY_INTERVAL_MS, signal);
+        return index;
+      },
+      // The reads of the instances fail for the same reasons, and report them.
+      onError: () => {},
+    });
   }
 
   /** Returns the time until which the instance is draining, or 0 if it is not. */
@@ -46,33 +57,15 @@ export class DrainingInstances implements Disposable {
     this.#stopped.abort();
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
-    let index = 0n;
-    let failureCount = 0;
-    while (!signal.aborted) {
-      let delayMs: number;
-      try {
-        index = await this.#read(index, signal);
-        failureCount = 0;
-        delayMs = index === 0n ? UNSUPPORTED_RETRY_MS : QUERY_INTERVAL_MS;
-      } catch {
-        // The reads of the instances fail for the same reasons, and report them.
-        [index, failureCount] = [0n, failureCount + 1];
-        delayMs = backoffMs(failureCount, RETRY);
-      }
-      await pause(this.#clock, delayMs, signal);
-    }
-  }
-
   /** Returns the index for the next read, or 0 if the agent has no such endpoint. */
-  async #read(index: bigint, signal: AbortSignal): Promise<bigint> {
+  async #read(index: number, signal: AbortSignal): Promise<number> {
     using deadline = deadlineSignal(this.#clock, REQUEST_TIMEOUT_MS, { signal });
     const query = [
       ["index", String(index)],
       ["wait", `${WAIT_S}s`],
     ] as const;
     const response = await this.#get("/v1/agent/drains", query, deadline.signal);
-    if (response.status === 404) return 0n;
+    if (response.status === 404) return 0;
     if (response.status !== 200) throw new Error(`the agent responded with ${response.status}`);
 
     const nowMs = this.#clock.now();
@@ -82,6 +75,6 @@ export class DrainingInstances implements Disposable {
         nowMs + one.RemainingMs,
       ]),
     );
-    return response.index;
+    return Number(response.index);
   }
 }

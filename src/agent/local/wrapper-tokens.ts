@@ -8,7 +8,7 @@
 import type { PermissionSource } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { isProcessCheck } from "../../model/index.ts";
-import { everyAligned, pause } from "../../platform/index.ts";
+import { everyAligned, followQuery } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import type { CheckEntry } from "./local-state.ts";
 import { isForbidden } from "./refusals.ts";
@@ -94,29 +94,26 @@ export function watchWrapperTokens(options: WatchOptions): Disposable {
   };
 }
 
-async function watchToken(options: WatchOptions, Token: string, signal: AbortSignal) {
+function watchToken(options: WatchOptions, Token: string, signal: AbortSignal): Promise<void> {
   const { platform, delegate, state, sync } = options;
   const query = { ...DEFAULT_QUERY, Consistency: "stale", Token } as const;
-  let MinQueryIndex = 0;
-  while (!signal.aborted) {
-    const args = { ...query, TokenID: Token, TokenIDType: "secret", MinQueryIndex } as const;
-    let isMissing: boolean;
-    try {
+  return followQuery(platform.clock, signal, {
+    gapMs: QUERY_INTERVAL_MS,
+    retryMs: () => RETRY_MS,
+    read: async (MinQueryIndex) => {
+      const args = { ...query, TokenID: Token, TokenIDType: "secret", MinQueryIndex } as const;
       const { value, meta } = await delegate.call("ACL.TokenRead", args, { signal });
-      isMissing = value.Token === null;
-      MinQueryIndex = isMissing ? 0 : meta.Index;
-    } catch (error) {
-      isMissing = isForbidden(error);
-      MinQueryIndex = 0;
-    }
-
-    // A follower may not have a new token yet. So the leader decides, by refusing a write.
-    for (const entry of isMissing ? processChecksOf(options) : []) {
-      const { CheckID } = entry.check;
-      if (tokenOf(options, entry) !== Token || state.refusedChecks.has(CheckID)) continue;
-      state.unsyncedChecks.add(CheckID);
-      void sync();
-    }
-    await pause(platform.clock, MinQueryIndex === 0 ? RETRY_MS : QUERY_INTERVAL_MS, signal);
-  }
+      if (value.Token === null) throw new RollcallError("request/forbidden", "ACL not found");
+      return meta.Index;
+    },
+    onError: (error) => {
+      // A follower may not have a new token yet. So the leader decides, by refusing a write.
+      for (const entry of isForbidden(error) ? processChecksOf(options) : []) {
+        const { CheckID } = entry.check;
+        if (tokenOf(options, entry) !== Token || state.refusedChecks.has(CheckID)) continue;
+        state.unsyncedChecks.add(CheckID);
+        void sync();
+      }
+    },
+  });
 }

@@ -1,6 +1,10 @@
 /**
  * Polls the HTTP API of an agent with blocking queries, and yields each changed result. Retries
  * after failures.
+ *
+ * This loop is not `followQuery`, because a watch does not always follow a Raft index. The index of
+ * events is a hash of 64 bits, which no number can hold and which falls without a restore. Other
+ * watches block on a content hash, or have nothing to block on and pause between their polls.
  */
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../encoding/go/index.ts";

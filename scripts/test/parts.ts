@@ -54,7 +54,7 @@ interface Part {
 export const PART_ROWS: readonly Row[] = [
   {
     name: "sources",
-    files: ["src/", "ui/src/", "test/sim/agent/", "scripts/"],
+    files: ["src/", "ui/src/", "test/sim/agent/", "scripts/", "bench/"],
     except: [IMPORT_CRASHES],
     fileShards: 2,
   },

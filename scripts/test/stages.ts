@@ -50,6 +50,7 @@ export const UNIT: Stage = {
     "ui/src/**/*.test.ts",
     "test/sim/**/*.test.ts",
     "scripts/**/*.test.ts",
+    "bench/**/*.test.ts",
   ],
   exclude: SIMULATIONS.include,
 };

@@ -1,12 +1,12 @@
 /** What the load of the mix reports as wrong, after requests whose outcome it does not know. */
 import { expect, test, vi } from "vitest";
-import type { LoadRequest } from "../../bench/mix/http-connection.ts";
-import { Keys, Locks } from "../../bench/mix/keys.ts";
-import { Load } from "../../bench/mix/load.ts";
-import type { Rates } from "../../bench/mix/prepare-mix.ts";
-import type { SecureAgent } from "../../bench/mix/secure-agent.ts";
-import type { SecureCluster } from "../../bench/mix/secure-cluster.ts";
-import { WatchedState } from "../../bench/mix/watched-state.ts";
+import type { LoadRequest } from "./http-connection.ts";
+import { Keys, Locks } from "./keys.ts";
+import { Load } from "./load.ts";
+import type { Rates } from "./prepare-mix.ts";
+import type { SecureAgent } from "./secure-agent.ts";
+import type { SecureCluster } from "./secure-cluster.ts";
+import { WatchedState } from "./watched-state.ts";
 
 const APPLICATIONS = [{ name: "web", size: 1, team: "team", token: "" }];
 

@@ -7,6 +7,7 @@ import { messageOf } from "../../errors/index.ts";
 import { removeStaleSocket } from "../../http/index.ts";
 import {
   hostPort,
+  onThreads,
   type DisposableScope,
   type IpAddress,
   type SocketPath,
@@ -36,7 +37,9 @@ export async function startGrpcListeners(
 
   let server: Promise<GrpcServer> | undefined;
   const serve = async (stream: Duplex, peer: IpAddress): Promise<void> => {
-    server ??= import("./grpc-server.ts").then((loaded) => loaded.createGrpcServer(options, scope));
+    server ??= onThreads(platform.clock, import("./grpc-server.ts")).then((loaded) =>
+      loaded.createGrpcServer(options, scope),
+    );
     stream.on("error", () => {});
     try {
       (await server).accept(stream, peer.host);

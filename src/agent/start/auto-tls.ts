@@ -5,7 +5,7 @@
 import type { RuntimeConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
-import type { DisposableScope, Logger } from "../../platform/index.ts";
+import { onThreads, type DisposableScope, type Logger } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import type { TlsConfigurator } from "../../tls/index.ts";
 import type { CertificateRenewal, NewClientOptions } from "../auto-config/index.ts";
@@ -49,7 +49,7 @@ export class AutoTls {
     if (!options.loaded.config.autoConfig.isEnabled) return options;
 
     const { scope, logger } = this.#parts;
-    const { startAutoConfig } = await import("../auto-config/index.ts");
+    const { startAutoConfig } = await this.#load();
     const { certificates, loaded, readConfig } = await startAutoConfig({
       ...this.#newClientOptions(() => options.loaded.config),
       readConfig: options.readConfig,
@@ -63,11 +63,15 @@ export class AutoTls {
     return { ...options, loaded, readConfig };
   }
 
+  #load() {
+    return onThreads(this.#options.platform.clock, import("../auto-config/index.ts"));
+  }
+
   /** Waits for the certificate of `auto_encrypt`, unless `auto_config` has provided one. */
   async requestCertificate(config: () => RuntimeConfig): Promise<void> {
     if (!config().tls.autoCertificate.isEnabled || this.#renewal !== undefined) return;
 
-    const { startAutoEncrypt } = await import("../auto-config/index.ts");
+    const { startAutoEncrypt } = await this.#load();
     this.#renewal = this.#parts.scope.use(await startAutoEncrypt(this.#newClientOptions(config)));
   }
 

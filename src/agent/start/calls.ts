@@ -1,6 +1,6 @@
 /** Creates the delegates through which the components of an agent call the servers. */
 import type { PermissionSource } from "../../acl/index.ts";
-import { RepeatLimit, timeCall } from "../../platform/index.ts";
+import { onThreads, RepeatLimit, timeCall } from "../../platform/index.ts";
 import {
   AgentCache,
   chainWrappers,
@@ -89,7 +89,7 @@ export async function restoreCache(
   const savesCache = config().cache.persistMs > 0 && acl.downPolicy !== "deny";
   if (!savesCache || server || dataDir === "") return;
 
-  const { CacheFile } = await import("../calls/cache-file.ts");
+  const { CacheFile } = await onThreads(platform.clock, import("../calls/cache-file.ts"));
   scope.use(await CacheFile.open({ platform, logger, config, cache }));
 }
 

@@ -1,5 +1,5 @@
 /** Starts the gossip pools of an agent, and its role: server or client. */
-import { DISK_DEADLINE_MS, waitAtMost } from "../../platform/index.ts";
+import { DISK_DEADLINE_MS, onThreads, waitAtMost } from "../../platform/index.ts";
 import { CallRecorder } from "../../rpc/top/index.ts";
 import type { GatewayTunnel } from "../pools/gateway-tunnel.ts";
 import { serverAddresses } from "../pools/members.ts";
@@ -83,7 +83,7 @@ async function startGatewayTunnel(base: Base): Promise<GatewayTunnel | undefined
   const config = base.config();
   if (!config.gatewayFederation.isEnabled) return undefined;
 
-  const { GatewayTunnel } = await import("../pools/gateway-tunnel.ts");
+  const { GatewayTunnel } = await onThreads(platform.clock, import("../pools/gateway-tunnel.ts"));
   return scope.use(new GatewayTunnel({ platform, logger, memory, config, tls }));
 }
 

@@ -8,6 +8,7 @@ import {
   afterRunningFor,
   deadlineSignal,
   ioTimeout,
+  onThreads,
   type Clock,
   type Logger,
 } from "../../platform/index.ts";
@@ -352,7 +353,7 @@ export class ClientConnection implements Disposable {
           callGrpc: async (request) => {
             if (isConsul18) throw refused(NO_GRPC);
             this.#missingMethods.add(method);
-            const module = await import("../grpc-call.ts");
+            const module = await onThreads(clock, import("../grpc-call.ts"));
             if (this.#closing.signal.aborted) throw notSent(this.#closing.signal.reason);
             this.#grpc ??= new module.GrpcCalls(clock, () => this.#dial(CONNECTION_TYPE.grpc));
             return this.#grpc.call(request, signal);

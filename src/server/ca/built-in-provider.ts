@@ -28,6 +28,7 @@ import {
   type CaProviderState,
   type CaRoot,
 } from "../../model/index.ts";
+import { onThreads } from "../../platform/index.ts";
 import {
   settingsOf,
   signerOf,
@@ -75,7 +76,7 @@ export class BuiltInProvider implements CaProvider {
     // previous key, which must stay until the root is replaced. So the new key gets the ID of
     // Consul 1.16.
     const ID = state.activeRoot ? providerIdOf(settings, true) : state.providerId(settings);
-    const PrivateKey = settings.privateKey || (await createAuthorityKey(settings.key));
+    const PrivateKey = settings.privateKey || (await this.#createKey());
     const privateKey = readPrivateKey(PrivateKey);
     if (privateKey === undefined) throw invalid(`error parsing private key: ${NO_SUPPORTED_KEY}`);
     let RootCert = settings.rootCert;
@@ -100,7 +101,7 @@ export class BuiltInProvider implements CaProvider {
     sign: (csr: string) => Promise<string>,
   ): Promise<string> {
     const trustDomain = trustDomainOf(ExternalTrustDomain);
-    const PrivateKey = await createAuthorityKey(this.#settings.key);
+    const PrivateKey = await this.#createKey();
     const commonName = authorityName("sec", this.#platform.random, trustDomain);
     const names = { commonName, uris: [authorityUri(trustDomain)] };
     const IntermediateCert = await sign(
@@ -142,6 +143,10 @@ export class BuiltInProvider implements CaProvider {
   async release(): Promise<void> {
     const key = this.#key;
     if (key !== undefined && key.ID !== this.#state.key?.ID) await this.#state.deleteKey(key);
+  }
+
+  #createKey(): Promise<string> {
+    return onThreads(this.#platform.clock, createAuthorityKey(this.#settings.key));
   }
 
   async #nextIssue(): Promise<{ serialNumber: number; nowMs: number }> {

@@ -24,7 +24,7 @@ import {
   type ConfigEntryKind,
   type ServiceIntentions,
 } from "../../model/index.ts";
-import type { Logger } from "../../platform/index.ts";
+import { onThreads, type Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { canReadEntry } from "../access/index.ts";
 import { faultBesideConsul } from "../gates/entry-gates.ts";
@@ -69,7 +69,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     if (extensions.length > 0) {
       // Load the validation only now, because it needs the definitions of Envoy's messages, which
       // are large.
-      const xds = await import("../../mesh/xds/index.ts");
+      const xds = await onThreads(context.platform.clock, import("../../mesh/xds/index.ts"));
       xds.requireValidExtensions(extensions);
       xds.requireAuthorizationForConsul(extensions);
     }

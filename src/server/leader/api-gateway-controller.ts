@@ -6,7 +6,7 @@ import type { BindingWrite } from "../../mesh/api-gateway/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
 import type { Command } from "../../model/index.ts";
-import { pause, type Logger, type Platform } from "../../platform/index.ts";
+import { onThreads, pause, type Logger, type Platform } from "../../platform/index.ts";
 import { configEntryCommand, entryStatusCommand, type Store } from "../state/index.ts";
 import { isRefusal } from "./copy-entries.ts";
 
@@ -76,7 +76,7 @@ async function reconcile(
   { platform: { clock, scheduler }, store, apply }: ControllerOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { bindRoutes } = await import("../../mesh/api-gateway/index.ts");
+  const { bindRoutes } = await onThreads(clock, import("../../mesh/api-gateway/index.ts"));
   const steps = bindRoutes(store.view().configEntries, timeAt(clock.wallMs()));
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) await scheduler.yield("bulk", "config entries");

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { AccessRecorder } from "../../acl/index.ts";
 import { AclClient, type Delegate, type RpcPool } from "../../rpc/index.ts";
-import type { Platform } from "../../platform/index.ts";
+import { onThreads, type Platform } from "../../platform/index.ts";
 import { FilteredValues, TokenResolver } from "../access/index.ts";
 import type { AclContext, BootstrapReset } from "../endpoints/index.ts";
 import type { Logins } from "../login/index.ts";
@@ -123,7 +123,8 @@ export function createPermissions(
  */
 export function loadLogins(platform: Platform): AclContext["logins"] {
   let logins: Promise<Logins> | undefined;
-  return () => (logins ??= import("../login/index.ts").then(({ Logins }) => new Logins(platform)));
+  const load = () => onThreads(platform.clock, import("../login/index.ts"));
+  return () => (logins ??= load().then(({ Logins }) => new Logins(platform)));
 }
 
 const NO_RESET: BootstrapReset = {

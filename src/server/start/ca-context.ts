@@ -1,6 +1,7 @@
 /** Creates what the handlers of ConnectCA methods use, from the server's configuration. */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { invalidConfig, messageOf } from "../../errors/index.ts";
+import { onThreads } from "../../platform/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import type { CertificateAuthority, CertificateAuthorityOptions } from "../ca/index.ts";
 import { valueOf } from "../endpoints/index.ts";
@@ -53,7 +54,7 @@ export function createCaContext(
   const isSecondary = config.datacenter !== config.primaryDatacenter;
   const primary = isSecondary ? primaryAuthority(setup, delegate) : undefined;
   const authority = (): Promise<CertificateAuthority> =>
-    (loaded ??= import("../ca/index.ts").then(
+    (loaded ??= onThreads(platform.clock, import("../ca/index.ts")).then(
       (module) =>
         new module.CertificateAuthority({
           platform,

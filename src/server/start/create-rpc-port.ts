@@ -1,5 +1,6 @@
 /** Connects port 8300 with the parts of a server that answer on it. */
 import { RollcallError } from "../../errors/index.ts";
+import { onThreads } from "../../platform/index.ts";
 import type { Delegate, RpcHandlers, Snapshots } from "../../rpc/index.ts";
 import { raftStatsOf } from "../consensus/consensus.ts";
 import type { ServiceFeeds } from "../endpoints/index.ts";
@@ -47,8 +48,8 @@ export function createRpcPort(setup: ServerSetup, options: PortOptions): RpcPort
     handlers,
     snapshots,
     loadGrpc: async () => {
-      const { createGrpcServer } = await import("../grpc/index.ts");
       const { clock, scheduler } = platform;
+      const { createGrpcServer } = await onThreads(clock, import("../grpc/index.ts"));
       const parts = { clock, scheduler, meter, memory, config, scope, store, delegate, recorder };
       return createGrpcServer({ ...parts, feeds, requestLimits, logger: logger.named("grpc") });
     },

@@ -3,6 +3,7 @@
  * connection to one of them.
  */
 import type { GrpcService } from "../../grpc/index.ts";
+import { onThreads } from "../../platform/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { useOfToken } from "../../rpc/top/index.ts";
 import type { CatalogInstances } from "./catalog-instances.ts";
@@ -29,7 +30,7 @@ export async function loadGrpcServices(
   { platform: { clock, scheduler }, logger, meter, memory, config, lookup, recorder }: ServerSetup,
   { raft, instances, tokens, ...parts }: GrpcServicesOptions,
 ): Promise<readonly GrpcService[]> {
-  const { dataplaneServices } = await import("../dataplane/index.ts");
+  const { dataplaneServices } = await onThreads(clock, import("../dataplane/index.ts"));
   return dataplaneServices({
     ...parts,
     tokens: tokens && {

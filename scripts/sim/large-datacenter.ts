@@ -1,7 +1,7 @@
 /**
  * Simulates a datacenter of thousands of agents in virtual time, and checks the catalog while
- * agents join, leave and crash. Exits with 1 if the catalog is wrong, the leader changes, or one of
- * its steps takes more than 100 ms.
+ * agents join, leave and crash. Exits with 1 if the catalog is wrong, a state store violates its
+ * invariants at the end, the leader changes, or one of its steps takes more than 100 ms.
  *
  * Run `npm run build` first. The defaults are 5000 agents, 10 rounds and the seed 1:
  *
@@ -188,7 +188,7 @@ const complete = simWorld(values.seed, {
   beside: world,
   longJobRate: LONG_JOB_RATE,
   dropsLines: true,
-  skipsInvariants: true,
+  checksOnlyAtEnd: true,
   onEvent: ({ name, exitMessage }, event) => {
     if (event === "exited") throw new Error(`${name}: ${exitMessage}`);
     if (event !== "is leader") return;
@@ -353,5 +353,7 @@ for (const kind of ["join", "crash"]) {
   );
 }
 console.log(`false deaths: ${falseDeaths.size}; changes of the leader: ${steps.elections - 1}`);
+// Throws if a server's state store violates its invariants.
+for (const agent of complete.agents) agent.crash();
 const isFast = Math.max(registrationStepMs, churnStepMs) <= STEP_MAX_MS;
 process.exit(isFast && falseDeaths.size === 0 && steps.elections === 1 ? 0 : 1);

@@ -50,7 +50,8 @@ export interface SimAgentOptions {
   readonly token?: string;
   /**
    * Runs the agent directly on `platform`, so that a test can replace its parts. Without a process
-   * around it, the agent can neither crash nor pause.
+   * around it, the agent can neither crash nor pause. Also use it to test that an agent releases
+   * its ports, timers and data directory, because the end of a process would release them anyway.
    */
   readonly isBare?: boolean;
   /** Speed of the agent's clock relative to the simulation's. Default: 1. */
@@ -59,8 +60,11 @@ export interface SimAgentOptions {
   readonly longJobRate?: number;
   /** Leaves `lines` empty, for long runs. */
   readonly dropsLines?: boolean;
-  /** Only for measurements of time, which the checks would distort. */
-  readonly skipsInvariants?: boolean;
+  /**
+   * Checks the state store only when the process ends. For measurements of time, which checks after
+   * each command would distort.
+   */
+  readonly checksOnlyAtEnd?: boolean;
   /** Returns the rules of a server for its next start. */
   readonly rulesOf?: (agent: SimAgent, lifetime: ProcessLifetime) => Partial<ServerRules>;
   readonly onEvent?: (agent: SimAgent, event: AgentEvent) => void;
@@ -109,7 +113,8 @@ export class SimAgent implements AsyncDisposable {
   #lifetime = new ProcessLifetime();
   #agent: Agent | undefined;
   #consensus: Consensus | undefined;
-  #invariants: StoreInvariants | undefined;
+  /** Checks the whole state store of a server. */
+  #checkStore: (() => void) | undefined;
   /** The last ID under which this server was a voter when its process ended. */
   #voterId: string | undefined;
   #isStarting = false;
@@ -237,9 +242,9 @@ export class SimAgent implements AsyncDisposable {
   #instrument(rules: Partial<ServerRules>): Partial<ServerRules> {
     const newStore: ServerRules["newStore"] = (...options) => {
       const store = (rules.newStore ?? SERVER_RULES.newStore)(...options);
-      if (!this.#options.skipsInvariants) {
-        this.#invariants = new StoreInvariants(store, this.name, this.platform.clock);
-      }
+      const observeStore = () => new StoreInvariants(store, this.name, this.platform.clock);
+      const invariants = this.#options.checksOnlyAtEnd ? undefined : observeStore();
+      this.#checkStore = () => (invariants ?? observeStore()).finish();
       const apply = store.applyInSteps.bind(store);
       store.applyInSteps = (index, command, stamp) => {
         this.#applyFaults.check(index, command);
@@ -341,7 +346,7 @@ export class SimAgent implements AsyncDisposable {
     // Frees resources only: a crashed process has no more effects.
     if (agent === undefined) return;
     void disposeCrashed(agent);
-    this.#invariants?.finish();
+    this.#checkStore?.();
   }
 
   /** Leaves the cluster gracefully and stops. */
@@ -371,7 +376,7 @@ export class SimAgent implements AsyncDisposable {
     this.#agent = undefined;
     this.isLeader = false;
     lifetime.end();
-    this.#invariants?.finish();
+    this.#checkStore?.();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

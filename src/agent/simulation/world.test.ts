@@ -19,6 +19,7 @@ test("a client agent reads a key of another datacenter", async () => {
 
 test.each([
   ["a world", async () => (await startWorld("s1")).leader()],
+  ["a measurement", async () => (await startWorld("s1", { checksOnlyAtEnd: true })).leader()],
   ["startTestAgent", () => startTestAgent("")],
 ])("a server of %s checks the invariants of its store", async (_, start) => {
   const server = await start();

@@ -26,7 +26,8 @@ test("a write waits for a server that is starting", { tags: "ci" }, async () => 
 });
 
 test("a server whose port is in use ends its start, and can start later", async () => {
-  await using cluster = await startWorld("s1");
+  // The end of a process would release the data directory and the other ports too.
+  await using cluster = await startWorld("s1", { isBare: true });
   const { clock } = cluster;
   const server = await cluster.leader();
   await server.call("PUT /v1/kv/a", "1");

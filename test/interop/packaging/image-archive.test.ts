@@ -66,7 +66,7 @@ async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string
 
 test(
   "the image has its full name, its labels and the manual, and starts an agent as consul with the added groups, and an app under rollcall run",
-  { tags: ["root-namespaces", "apt-get", "dpkg-deb"] },
+  { tags: ["ci", "root-namespaces", "apt-get", "dpkg-deb"] },
   async () => {
     const [layout, root] = [createDirectory(), createDirectory()];
     const unpack = async (archive: string, directory: string): Promise<void> => {

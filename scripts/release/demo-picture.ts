@@ -8,7 +8,7 @@ import { openBrowser } from "../../test/interop/ui/browser.ts";
 
 const UI_SIZE = { width: 1400, height: 900 };
 const STYLE = `
-  body { margin: 0; width: ${UI_SIZE.width + 2}px; height: 1170px; position: relative }
+  body { margin: 0; width: ${UI_SIZE.width + 2}px; height: 1198px; position: relative }
   img { width: ${UI_SIZE.width}px; border: 1px solid #c5cad3; border-radius: 10px }
   pre { position: absolute; right: 24px; bottom: 0; margin: 0; padding: 16px 20px; color: #d5dae3;
     background: #171b22; border: 1px solid #59616e; border-radius: 10px; font: 14px/1.35 monospace }
@@ -33,13 +33,19 @@ const browser = await openBrowser();
 tmux("new-session", "-d", "-x80", "-y16", "env -u NO_COLOR bin/rollcall demo");
 try {
   await waitForScreen("Quit");
-  tmux("send-keys", "4", "1", "3");
+  tmux("send-keys", "4");
+  await waitForScreen("a teapot costs");
+  tmux("send-keys", "1");
+  await waitForScreen("so it serves all orders");
+  tmux("send-keys", "3");
+  await waitForScreen("has failed over");
   const screen = await waitForScreen(", payments-dc2");
 
   const ui = await browser.newPage({ viewport: UI_SIZE, deviceScaleFactor: 1.5 });
   await ui.goto("http://127.0.0.1:8500/ui/");
   await ui.getByText("now reach dc2. One other service is degraded").waitFor();
   await ui.getByText("payments-dc2").waitFor();
+  await ui.getByText("dc2: 1 server").waitFor();
   await ui.getByText("replicating").waitFor();
   const image = `data:image/png;base64,${(await ui.screenshot()).toString("base64")}`;
 

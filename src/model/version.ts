@@ -1,7 +1,7 @@
 /** Rollcall's version. */
 export const VERSION = "2.0.0";
 /** The earliest version that can run beside this one, and whose data directories this one reads. */
-export const PREVIOUS_VERSION = "1.3.0";
+export const PREVIOUS_VERSION = "2.0.0";
 /**
  * The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata.
  */

@@ -11,7 +11,7 @@ import { AGENT_NODE, run } from "../harness/programs.ts";
 
 export const PREVIOUS_RELEASE = {
   version: PREVIOUS_VERSION,
-  commit: "c70e883cf3f757ac4f7eee3481efe24a4f5e0bb3",
+  commit: "8ed35ec0a9c4b21d39d97c777051c082cb46ad2e",
 } as const;
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
@@ -28,9 +28,9 @@ const SOURCES = [
 ];
 /** Tests need none of these parts, which are slow or depend on the installed packages. */
 export const SKIPPED_STEPS = {
-  "build-ui.mjs": 'export const buildUi = () => ({ files: "{}", moduleIds: [] });',
-  "code-cache.mjs": "",
-  "licenses.mjs": 'export const bundleLicenses = () => "";',
+  "build-ui.ts": 'export const buildUi = () => ({ files: "{}", moduleIds: [] });',
+  "code-cache.ts": "",
+  "licenses.ts": 'export const bundleLicenses = () => "";',
 };
 
 /** Returns false in a shallow clone, in an archive of the sources, and without git. */
@@ -53,7 +53,7 @@ export async function buildPreviousRelease(): Promise<string> {
     for (const [name, text] of Object.entries(SKIPPED_STEPS)) {
       writeFileSync(join(build, "scripts/build", name), text);
     }
-    await runOrThrow([AGENT_NODE, join(build, "scripts/build/bundle.mjs")]);
+    await runOrThrow([AGENT_NODE, join(build, "scripts/build/bundle.ts")]);
     // Another test file may have built it in the meantime.
     if (!existsSync(command)) renameSync(build, join(BUILDS, commit));
   } finally {

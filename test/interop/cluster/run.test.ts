@@ -1,12 +1,7 @@
 /** A service under `rollcall run`, with a caller, on clusters of Rollcall and of Consul. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { get as getHttp, type IncomingMessage } from "node:http";
-import { get as getHttps } from "node:https";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { CheckServiceNode } from "@rollcall/client";
 import { expect, test } from "vitest";
 import {
   AGENT_NODE,
@@ -20,62 +15,11 @@ import {
   tagsOf,
   type AgentProcess,
 } from "../harness/index.ts";
+import { fetchOnce, OrdersCaller } from "./orders-caller.ts";
 
 const APP = [AGENT_NODE, fileURLToPath(new URL("orders-app.cjs", import.meta.url))];
 const ROOT = "5e551011-0000-4000-8000-000000000000";
 const CONFIG = "-config=config/orders/";
-
-/** Sends a GET request on a new connection, and rejects unless it returns 200. */
-async function fetchOnce(url: string, options: object = {}) {
-  const get = url.startsWith("https") ? getHttps : getHttp;
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(url, { agent: false, ...options }, resolve).on("error", reject);
-  });
-  const body = await text(response);
-  if (response.statusCode !== 200) throw new Error(`${url}: ${response.statusCode} ${body}`);
-  return { body, index: String(response.headers["x-consul-index"]) };
-}
-
-/** Calls the passing instances in turn, as a blocking query reports them, and never retries. */
-class Caller implements Disposable {
-  readonly failures: string[] = [];
-  /** The bodies of all successful responses. */
-  readonly answers: string[] = [];
-  addresses: readonly string[] = [];
-  readonly #stopped = new AbortController();
-
-  async follow(origin: string, options: object): Promise<void> {
-    const { signal } = this.#stopped;
-    try {
-      for (let index = "0"; ;) {
-        const url = `${origin}/v1/health/service/orders?passing&index=${index}`;
-        const response = await fetchOnce(url, { ...options, signal });
-        const instances = JSON.parse(response.body) as CheckServiceNode[];
-        this.addresses = instances.map(({ Service }) => `${Service.Address}:${Service.Port}`);
-        index = response.index;
-      }
-    } catch (error) {
-      if (!signal.aborted) this.failures.push(String(error));
-    }
-  }
-
-  async keepCalling(): Promise<void> {
-    for (let count = 0; !this.#stopped.signal.aborted; count += 1) {
-      const address = this.addresses[count % this.addresses.length];
-      try {
-        if (address === undefined) throw new Error("discovery has no instance");
-        this.answers.push((await fetchOnce(`http://${address}/`)).body);
-      } catch (error) {
-        this.failures.push(String(error));
-      }
-      await sleep(20);
-    }
-  }
-
-  [Symbol.dispose](): void {
-    this.#stopped.abort();
-  }
-}
 
 const until = (description: string, condition: () => boolean) =>
   eventually(description, async () => condition(), Boolean);
@@ -155,7 +99,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       await admin(`secure add-service orders ${CONFIG}`);
       const wrappers = cluster.clients.map(startOn);
 
-      using caller = new Caller();
+      using caller = new OrdersCaller();
       const waitForThree = () => until("three instances pass", () => caller.addresses.length === 3);
       void caller.follow(originOf(cluster.agent("c2")), tls);
       await waitForThree();
@@ -186,7 +130,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       expect(countStarts() - startCount).toBe(IS_FULL_SIZE ? 4 : 2);
 
       await until("the caller has seen v3", () => caller.answers.includes("v3"));
-      expect(caller.failures).toEqual([]);
+      expect([...caller.failures, ...caller.lookupFailures]).toEqual([]);
       expect([...new Set(caller.answers)]).toEqual(["v1", "v2", "v3"]);
       console.log(`${implementation}: 0 of ${caller.answers.length} requests failed`);
     },

@@ -9,7 +9,7 @@ import { CREATE_MACHINES, EDITING } from "./namespace-machines.ts";
 import { blocksOf, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { readGuide } from "./read-guide.ts";
-import { prepare, withPreviousWording } from "./secure-guide.ts";
+import { prepare } from "./secure-guide.ts";
 
 const follow = (path: string, heading?: string): readonly Block[] =>
   blocksOf(readGuide(path.slice("docs/".length, -".md".length), heading));
@@ -114,8 +114,6 @@ test(
   { tags: [...TAGS, "previous-release"] },
   async () => {
     const program = await buildPreviousRelease();
-    await followGuides((text) =>
-      withPreviousWording(text).replace(/^rollcall(?= secure init)/, program),
-    );
+    await followGuides((text) => text.replace(/^rollcall(?= secure init)/, program));
   },
 );

@@ -144,7 +144,3 @@ if acl token/${tokens.at(-1)?.secret.replace(/^2/, "3")}; then exit; fi
 ${lines.join("\n")}
 `;
 }
-
-/** Returns a guide with the output of `secure init` as the previous release words it. */
-export const withPreviousWording = (guide: string): string =>
-  guide.replace(/^Wrote the files for (a cluster .*),$/m, "Wrote the files of $1:");

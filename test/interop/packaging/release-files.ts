@@ -102,15 +102,15 @@ export interface PreviousFiles {
 export async function buildPreviousFiles(): Promise<PreviousFiles> {
   const command = `git archive ${PREVIOUS_RELEASE.commit} | tar -x -C "$out"
     mkdir -p .cache/node "$out/.cache"; ln -s "$PWD/.cache/node" "$out/.cache/"; ln -s "$PWD/node_modules" "$out/"; cd "$out"
-    echo "$3" >scripts/build/build-ui.mjs; "$1" scripts/build/bundle.mjs
-    "$1" scripts/build/build-exe.mjs linux-${process.arch} "$out/rollcall"
+    echo "$3" >scripts/build/build-ui.ts; "$1" scripts/build/bundle.ts
+    "$1" scripts/build/build-exe.ts linux-${process.arch} "$out/rollcall"
     "$1" --input-type=module -e "$2" ./scripts/release/oci-image.ts "$out/rollcall" previous "$out/image.tar"`;
   const inputs = ["test/interop/cluster/previous-release.ts"];
   const sources = await buildOnce("previous", inputs, [
     command,
     AGENT_NODE,
     BUILD_IMAGE,
-    SKIPPED_STEPS["build-ui.mjs"],
+    SKIPPED_STEPS["build-ui.ts"],
   ]);
   return {
     sources,

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { blocksOf, type Block } from "../docs/page-blocks.ts";
 import { PageShell } from "../docs/page-shell.ts";
-import { prepare, withPreviousWording } from "../docs/secure-guide.ts";
+import { prepare } from "../docs/secure-guide.ts";
 import { buildPreviousFiles } from "../packaging/release-files.ts";
 import { dockerTags, IMAGE, startDocker } from "./docker.ts";
 
@@ -29,10 +29,7 @@ function sectionOf(page: string, heading: string, edit = (text: string) => text)
 }
 
 /** Adapts the installation guide to the image of the previous release, and to what it prints. */
-const forPreviousRelease = (guide: string): string =>
-  withPreviousWording(guide)
-    .replace("All agent tokens exist.", "All tokens of the agents exist.")
-    .replaceAll(IMAGE, "rollcall:previous");
+const forPreviousRelease = (guide: string): string => guide.replaceAll(IMAGE, "rollcall:previous");
 
 const prints = (command: string, output: string): Block => {
   return { kind: "command", command, output, until: "output matches", order: "same" };

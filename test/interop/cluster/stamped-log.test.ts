@@ -3,7 +3,8 @@
  * after each type of command, first from before its join and then live, and replays it after a
  * crash. These are the versions that open the gate `stamps`.
  */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Command, HistoryPage, Verification } from "../../../src/model/index.ts";
 import { noLogger } from "../../../src/platform/index.ts";
@@ -114,6 +115,19 @@ async function expectEqualStates({ address }: AgentProcess): Promise<void> {
   ]);
 }
 
+/**
+ * Waits until the history of a name is on disk. That takes a second, and a new server that is
+ * killed before its first file starts its history again.
+ */
+async function waitForHistoryFile({ dataDirectory }: AgentProcess, name: string): Promise<void> {
+  const folder = join(dataDirectory, "history");
+  await eventually(
+    `a file of the history has ${name}`,
+    async () => readdirSync(folder).some((file) => readFileSync(join(folder, file)).includes(name)),
+    Boolean,
+  );
+}
+
 async function moveAndGoBack(other: AgentOptions): Promise<void> {
   const isLegacy = other.implementation === "consul-1.8";
   const flags = [...STABLE_FLAGS, SETTINGS];
@@ -209,6 +223,7 @@ test(
     await expectEqualStates(leader);
 
     // Each version reads the log and the history that the other one has written.
+    await Promise.all([leader, previous].map((server) => waitForHistoryFile(server, "web")));
     await Promise.all([leader.kill("SIGKILL"), previous.kill("SIGKILL")]);
     leader.start({ command });
     previous.start({ command: [ROLLCALL] });

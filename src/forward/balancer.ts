@@ -10,6 +10,7 @@
  *   link.
  * - So is an instance that closes a new connection without a response, as a proxy does whose app is
  *   down. It never has an open connection, so it would otherwise get every new one.
+ * - A backup instance comes after the others, except those that are tried last for these reasons.
  * - A draining instance comes after all others, even those that have refused, because connections
  *   that it accepts may be reset. Of several, the latest to announce that comes last.
  */
@@ -32,6 +33,8 @@ export interface Target {
   readonly address: IpAddress;
   /** The target's share of the connections, relative to the other targets. At least 1. */
   readonly weight: number;
+  /** Whether the target gets connections only if the others don't accept them. */
+  readonly isBackup?: boolean;
 }
 
 export interface BalancerOptions<T extends Target> {
@@ -187,6 +190,7 @@ export class Balancer<T extends Target> {
     const order = (a: Backend<T>, b: Backend<T>): number =>
       drainEndOf(a.target) - drainEndOf(b.target) ||
       Number(isAvoided(a)) - Number(isAvoided(b)) ||
+      Number(a.target.isBackup === true) - Number(b.target.isBackup === true) ||
       a.connectionCount * b.target.weight - b.connectionCount * a.target.weight;
 
     let best: Backend<T> | undefined;

@@ -1,13 +1,14 @@
 /**
  * Reads the instances to which an upstream's connections go.
  *
- * These are the passing instances. While there is none, they are those that DNS would return: the
- * instances with a warning, or else the failing ones of a service that fails open.
+ * These are the passing instances. While there is none, they are those that were healthy last,
+ * because an agent that fails or restarts takes its healthy instances out of the lookups. That
+ * excludes each instance that is in maintenance, has failed its own check, is no longer selected by
+ * the tag or the prepared query, or was deregistered.
  *
- * Without those either, they are the instances that were healthy last, because an agent that fails
- * or restarts takes its healthy instances out of the lookups. That excludes each instance that is
- * in maintenance, has failed its own check, is no longer selected by the tag or the prepared query,
- * or was deregistered.
+ * The instances with a warning are their backups: a database's replica must not get the writes
+ * while the primary's agent restarts. If all instances are critical and the service fails open, the
+ * failing ones are used, as in DNS.
  */
 import type { Query } from "../encoding/go/index.ts";
 import { classifyError, refused, RollcallError } from "../errors/index.ts";
@@ -62,7 +63,7 @@ export interface InstanceList {
    * - `healthy`: the instances are passing.
    * - `warning`: none is passing, and these have a warning.
    * - `fail-open`: all are critical, and the service is set to fail open.
-   * - `last-healthy`: all are critical or gone, and these were healthy last.
+   * - `last-healthy`: none is passing, and these were healthy last, or are their backups.
    * - `saved`: the agent has not answered yet, and these are from an earlier run.
    * - `unhealthy`: there are instances, but none can be tried.
    * - `unknown`: the name does not exist, or the token cannot see it.
@@ -133,10 +134,16 @@ export class InstanceReader {
       ? this.#lookUpService(query, index, signal)
       : this.#executeQuery(query, signal));
 
-    const healthy = lookup.healthy.map((entry) => remember(entry, lookup.service));
+    const { service, isWarning = false } = lookup;
+    const healthy = lookup.healthy.map((entry) => remember(entry, service, isWarning));
     const isFinal = healthy.length > 0 || this.#options.isMesh;
     const hadInstances = this.#latest.length > 0;
-    this.#latest = isFinal ? healthy : await this.#reviewLatest(lookup.all, signal);
+    const keys = new Set(healthy.map(({ instance }) => keyOf(instance)));
+    const candidates = this.#latest.filter(
+      ({ instance }) => !isFinal || (isWarning && !instance.isBackup && !keys.has(keyOf(instance))),
+    );
+    const kept = await this.#review(candidates, lookup.all, signal);
+    this.#latest = [...kept, ...healthy];
     // An instance that has recovered between a prepared query and the review looks like one that
     // the query no longer selects. So the query runs once more before the list becomes empty.
     if (kind !== "service" && !isFinal && hadInstances && this.#latest.length === 0) {
@@ -151,9 +158,9 @@ export class InstanceReader {
 
     const instances = this.#latest.map(({ instance }) => instance);
     const withoutAny = lookup.exists ? "unhealthy" : "unknown";
-    const withoutHealthy = instances.length > 0 ? "last-healthy" : withoutAny;
-    const withHealthy = lookup.isWarning === true ? "warning" : "healthy";
-    const state = healthy.length > 0 ? withHealthy : withoutHealthy;
+    const withHealthy = isWarning ? "warning" : "healthy";
+    const withoutKept = healthy.length > 0 ? withHealthy : withoutAny;
+    const state = kept.length > 0 ? "last-healthy" : withoutKept;
     return { state, instances, index: lookup.index };
   }
 
@@ -215,13 +222,14 @@ export class InstanceReader {
     return entries ?? [];
   }
 
-  /** Returns the instances of the latest list that can still be tried. */
-  async #reviewLatest(
+  /** Returns those of the earlier instances that can still be tried. */
+  async #review(
+    earlier: readonly Remembered[],
     known: readonly Entry[] | undefined,
     signal: AbortSignal,
   ): Promise<readonly Remembered[]> {
     const { settings, clock } = this.#options;
-    const first = this.#latest[0]?.instance;
+    const first = earlier[0]?.instance;
     if (first === undefined) return [];
     const { service } = first;
     const path = `/v1/health/service/${service}`;
@@ -229,7 +237,7 @@ export class InstanceReader {
     const entries = new Map((all ?? []).map((one) => [keyOf(toInstance(one, service)), one]));
 
     const kept: Remembered[] = [];
-    for (const previous of this.#latest) {
+    for (const previous of earlier) {
       const entry = entries.get(keyOf(previous.instance));
       if (entry === undefined) {
         const expiresAtMs = await this.#findExpiry(previous, signal);
@@ -239,7 +247,7 @@ export class InstanceReader {
 
       // The conditions of a prepared query are unknown, so any change of tags counts. If no check
       // is critical, the query has left the instance out for another reason, such as its metadata.
-      const current = remember(entry, service);
+      const current = remember(entry, service, previous.instance.isBackup === true);
       const isSelected =
         settings.kind === "service"
           ? hasTag(entry, settings.tag)
@@ -278,8 +286,8 @@ export class InstanceReader {
   }
 }
 
-const remember = (entry: Entry, service: string): Remembered => ({
-  instance: toInstance(entry, service),
+const remember = (entry: Entry, service: string, isBackup: boolean): Remembered => ({
+  instance: { ...toInstance(entry, service), isBackup },
   hasAgent: hasAgent(entry),
 });
 

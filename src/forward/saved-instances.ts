@@ -1,5 +1,5 @@
 /** Keeps the latest instances of an upstream, for a start while the agent or servers are down. */
-import { int, jsonDecoder, list, struct, text } from "../model/index.ts";
+import { bool, int, jsonDecoder, list, struct, text } from "../model/index.ts";
 import { SerialQueue } from "../platform/index.ts";
 import { keyOf, type Instance } from "./instance.ts";
 
@@ -14,6 +14,7 @@ const decodeSaved = jsonDecoder(
     struct("SavedInstance", {
       address: struct("Address", { host: text(), port: int() }),
       weight: int(),
+      isBackup: bool(),
       service: text(),
       datacenter: text(),
       peer: text(),

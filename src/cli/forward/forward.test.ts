@@ -97,6 +97,44 @@ test("uses the instances with a warning while none is passing", async () => {
   expect(await askMany(platform)).toEqual(["a", "b"]);
 });
 
+describe("beside an instance with a warning, such as a replica", () => {
+  test.each(["failed", "left"])("keeps the passing one whose agent has %s", async (fault) => {
+    await using world = await setUp();
+    const { platform, register } = world;
+    await register("a", {}, AGENT_ALIVE, own("passing"));
+    await register("b", {}, own("warning"));
+    await using _forward = await startForward(platform, "db:9191");
+
+    if (fault === "failed") await register("a", {}, AGENT_FAILED);
+    else await world.send("PUT", "catalog/deregister", { Node: "a" });
+    await world.clock.run(40_000);
+    expect(await askMany(platform)).toEqual(["a"]);
+
+    await register("a", {}, AGENT_ALIVE, own("critical"));
+    expect(await askMany(platform)).toEqual(["b"]);
+  });
+
+  test("uses the warning one if the other's machine is really gone", async () => {
+    await using world = await setUp();
+    const { platform, register } = world;
+    await register("a", { Port: 81 }, AGENT_ALIVE);
+    await register("b", {}, own("warning"));
+    await using _forward = await startForward(platform, "db:9191");
+    await register("a", { Port: 81 }, AGENT_FAILED);
+    expect(await askMany(platform)).toEqual(["b"]);
+  });
+
+  test("does not prefer one that had a warning too before its agent failed", async () => {
+    await using world = await setUp();
+    const { platform, register } = world;
+    await register("a", {}, AGENT_ALIVE, own("warning"));
+    await using _forward = await startForward(platform, "db:9191");
+    await register("a", {}, AGENT_FAILED, own("critical", { Type: "tcp", Output: "" }));
+    await register("b", {}, own("warning"));
+    expect(await askMany(platform)).toEqual(["b"]);
+  });
+});
+
 test("uses failing instances only while their service fails open", async () => {
   await using world = await setUp(ACLS);
   const { platform, clock, register } = world;

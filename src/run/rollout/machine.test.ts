@@ -198,6 +198,19 @@ describe("a claim", () => {
     expect([1000, 119_999, 1].map(claimAfter)).toMatchObject([undefined, undefined, {}]);
   });
 
+  test.each([
+    ["its own record", PEER.name, true],
+    ["a peer that then leaves", "other", false],
+  ])("after it has seen %s before it knew its node", (_, name, isAtOnce) => {
+    const s = script(SAVED);
+    s.keys("A");
+    s.tick(1000, running());
+    s.step({ kind: "catalog", view: { own: undefined, peers: [{ ...PEER, name }] } });
+    s.keys("B");
+    expect([s.tick(1000), s.catalog([])]).toEqual(["read-catalog", ""]);
+    expect(s.machine.published.trying !== undefined).toBe(isAtOnce);
+  });
+
   test("of a peer is a problem once it has outlasted a turn, also if it is renewed", () => {
     const s = healthy();
     s.keys("B");

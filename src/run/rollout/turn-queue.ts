@@ -25,6 +25,8 @@ export class TurnQueue {
   #instanceCount = 1;
   /** It is -Infinity until the instance has seen a peer, and Infinity while it sees one. */
   #aloneSince = -Infinity;
+  /** The instances in reads that couldn't tell which one is this instance. */
+  readonly #unidentified = new Set<string>();
   #obstacle: Readonly<{ identity: string; since: number }> | undefined;
 
   constructor(timings: Timings, random: () => number) {
@@ -44,9 +46,22 @@ export class TurnQueue {
   noteRead(view: CatalogView | undefined, now: number): void {
     if (view !== undefined) {
       this.#instanceCount = view.peers.length + 1;
-      this.#aloneSince = view.peers.length > 0 ? Infinity : Math.min(this.#aloneSince, now);
+      this.#notePeers(view, now);
     }
     this.spreadNextRead(now);
+  }
+
+  /** An instance that doesn't know its node yet finds its own record among the peers. */
+  #notePeers({ own, peers }: CatalogView, now: number): void {
+    if (own === undefined) {
+      for (const { name } of peers) this.#unidentified.add(name);
+      return;
+    }
+
+    this.#unidentified.delete(own.name);
+    if (this.#unidentified.size > 0) this.#aloneSince = Infinity;
+    this.#unidentified.clear();
+    this.#aloneSince = peers.length > 0 ? Infinity : Math.min(this.#aloneSince, now);
   }
 
   /** Delays the next read at random, so that instances rarely claim a turn together. */

@@ -288,9 +288,11 @@ export class Instance implements Disposable {
     const isLoop = !this.#withdrawal && isCrashLoop(this.#crashes, ageMs, this.#options.settleMs);
     const crashes = isLoop ? describeCrashes(this.#crashes) : undefined;
     const meta = { ...this.#meta, [RUN_META.crashes]: crashes };
-    const standIn = this.#standIn?.target;
-    if (this.#isLeftToProbes) return { failure: undefined, meta, probed: run, standIn };
-    return { failure: this.#withdrawal ?? this.#findFailure(), meta, probed, standIn };
+    const { trial, good } = this.#file.state.progress;
+    const isUnproven = run?.hasPassed === false && trial?.hasPassed === false && good !== undefined;
+    const common = { meta, standIn: this.#standIn?.target, isUnproven };
+    if (this.#isLeftToProbes) return { ...common, failure: undefined, probed: run };
+    return { ...common, failure: this.#withdrawal ?? this.#findFailure(), probed };
   }
 
   /** Returns the output of the process check, or undefined if it passes. */

@@ -42,6 +42,8 @@ export interface Wanted {
   readonly probed: AppRun | undefined;
   /** The address to probe instead of the app's, if any. */
   readonly standIn: IpAddress | undefined;
+  /** Whether the app has yet to pass with new settings, and has earlier ones to return to. */
+  readonly isUnproven: boolean;
 }
 
 export interface Registrant {
@@ -283,11 +285,11 @@ export class Registration implements Disposable {
    * @returns the probes to remove
    */
   #report(checks: readonly HealthCheck[]): readonly HealthCheck[] {
-    const run = this.#registrant.wanted()?.probed;
+    const { probed: run, isUnproven } = this.#registrant.wanted() ?? {};
     const isFresh = run !== undefined && (run === this.#probed || run.ageMs >= PROBE_FRESH_MS);
     const probes = isFresh ? this.#probesAmong(checks) : [];
     if (run !== undefined) {
-      const strictId = run.hasPassed ? undefined : ownProbeId(this.#options.service.ID);
+      const strictId = isUnproven ? ownProbeId(this.#options.service.ID) : undefined;
       this.#registrant.onProbes(verdictOf(probes, this.#probeIds.length, strictId));
     }
 

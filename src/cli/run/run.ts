@@ -141,7 +141,8 @@ async function runApp(context: CommandContext): Promise<number> {
   // The default ID can contain a container's address, which may change while its volume stays.
   const instanceId = flags.text("id") || `${service.Name}-${service.Port}`;
 
-  await using _id = service.Port === 0 ? await reserveWorkerId(context, service.ID) : undefined;
+  const reservation = { id: service.ID, stopTimeoutMs: timings.stopTimeoutMs, log };
+  await using _id = service.Port === 0 ? await reserveWorkerId(context, reservation) : undefined;
   using api = await createApiClient(context, { toleratesTokenFile: true });
   await using _upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {

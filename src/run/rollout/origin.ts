@@ -60,11 +60,14 @@ export async function readOrigin(
  * Returns whether saved settings must no longer be used.
  *
  * A cluster that is rebuilt after a disaster has a new ID too, and no keys until its backup is
- * restored. So an app that has already started keeps its settings, unless the hostname has changed.
+ * restored, so the saved settings may be the only copy. With the same hostname, only another
+ * datacenter counts, and only before the app has started.
  */
 export function isForeign(saved: Origin, present: Origin, hasStarted: boolean): boolean {
-  const isOtherCluster =
-    saved.datacenter !== present.datacenter ||
-    (saved.clusterId !== "" && saved.clusterId !== present.clusterId);
-  return isOtherCluster && (!hasStarted || saved.hostname !== present.hostname);
+  if (saved.hostname !== present.hostname) return isOtherCluster(saved, present);
+  return saved.datacenter !== present.datacenter && !hasStarted;
 }
+
+export const isOtherCluster = (saved: Origin, present: Origin): boolean =>
+  saved.datacenter !== present.datacenter ||
+  (saved.clusterId !== "" && saved.clusterId !== present.clusterId);

@@ -10,11 +10,13 @@ import { Warning } from "../warning.ts";
 import { followKeys } from "./follow-keys.ts";
 import { RolloutMachine } from "./machine.ts";
 import type { Effect, Input } from "./messages.ts";
-import { isForeign, readOrigin } from "./origin.ts";
+import { isForeign, isOtherCluster, readOrigin } from "./origin.ts";
 import type { Progress } from "./progress.ts";
 import { instanceNameOf, readCatalog } from "./read-catalog.ts";
 
 const TICK_MS = 1000;
+const NEW_CLUSTER_WARNING =
+  "Warning: keeping the saved settings, although the cluster has a new ID or name. If this machine has moved to another cluster, stop the instance and delete its state file";
 
 interface Parts {
   readonly api: AgentApi;
@@ -121,6 +123,7 @@ export class Rollout {
     if (JSON.stringify(origin) === JSON.stringify(saved)) return;
 
     if (saved === undefined || !isForeign(saved, origin, this.#hasLaunched)) {
+      if (saved !== undefined && isOtherCluster(saved, origin)) log(NEW_CLUSTER_WARNING);
       void file.update({ origin });
       return;
     }

@@ -133,7 +133,7 @@ test("of two workers with one ID, only one starts, until its wrapper is killed",
   await expect.poll(() => outcomes().toSorted()).toEqual(["its own -id", "ready"]);
 
   await pair[outcomes().indexOf("ready")]?.kill("SIGKILL");
-  const next = new Program(command);
+  const next = pair[outcomes().indexOf("its own -id")] as Program;
   await waitFor(next, "ready");
   expect(await next.kill("SIGTERM")).toBe(0);
 });

@@ -73,6 +73,20 @@ describe("a running instance", () => {
     expect(wrapper.modes).toEqual(["v1", "busy", "v1"]);
   });
 
+  test("gets into lookups with the status 429 if it has no other settings to run", async () => {
+    await using cluster = await startOrdersCluster();
+    await cluster.set("mode", "busy");
+    const first = await startOne(cluster);
+    await cluster.clock.run(5000);
+    expect((await cluster.processCheck())?.Status).toBe("passing");
+
+    first.signal("SIGTERM");
+    await cluster.waitFor(() => !first.isRunning);
+    cluster.restart(first);
+    await cluster.clock.run(5000);
+    expect((await cluster.processCheck())?.Status).toBe("passing");
+  });
+
   test("stays critical while its app is slow to become healthy", async () => {
     await using cluster = await startOrdersCluster();
     const wrapper = cluster.start();
@@ -385,6 +399,25 @@ describe("a wrapper leaves another registration alone", () => {
     expect(second.log).toContain("the ID same belongs to");
     expect([second.exitCode, await cluster.instances()]).toEqual([0, before]);
   });
+});
+
+test("a worker that starts before its predecessor has stopped waits for its ID", async () => {
+  await using cluster = await startOrdersCluster();
+  await cluster.set("mode", "stubborn");
+  const first = await startOne(cluster, { port: 0 });
+  const second = cluster.start({ port: 0 });
+  await cluster.clock.run(1000);
+  first.signal("SIGTERM");
+  await cluster.waitFor(() => !first.isRunning);
+  expect(second.apps).toEqual([]);
+
+  await cluster.clock.run(3000);
+  expect([second.modes, await cluster.passingPorts()]).toEqual([["stubborn"], [0]]);
+
+  const third = cluster.start({ port: 0 });
+  await cluster.waitFor(() => !third.isRunning);
+  expect([third.exitCode, third.apps]).toEqual([1, []]);
+  expect(third.log).toMatch(/^Error: another worker .* its own -id$/m);
 });
 
 describe("a new token file", () => {

@@ -130,7 +130,7 @@ describe("settings that were saved in another cluster", () => {
     ["fail their trial", "crash", ["crash"]],
   ])("are not used if the keys %s", async (_, mode, modes) => {
     await using cluster = await startClone(mode);
-    const wrapper = cluster.start();
+    const wrapper = cluster.start({ hostname: "clone" });
     await cluster.clock.run(10_000);
     expect([wrapper.modes, wrapper.log]).toEqual([
       modes,
@@ -146,6 +146,14 @@ describe("settings that were saved in another cluster", () => {
     await cluster.set("mode", "v1");
     await cluster.clock.run(5000);
     expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["staging", "v1"], [8001]]);
+  });
+
+  test("start the app on the same machine, before a rebuilt cluster has its keys", async () => {
+    await using cluster = await startClone(undefined);
+    const wrapper = cluster.start();
+    await cluster.clock.run(10_000);
+    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["staging"], [8001]]);
+    expect(wrapper.log).toContain("the cluster has a new ID");
   });
 
   test("stay on the same machine once the app runs, because the cluster was rebuilt", async () => {

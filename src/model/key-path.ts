@@ -24,3 +24,9 @@ export function longestKeyPath(key: string): string {
   if (found === null) return key;
   return key.slice(0, found.index === 0 ? 0 : found.index + 1);
 }
+
+/**
+ * Matches the keys that `rollcall run` of version 2.0 wrote, such as `app/.run/web/good`. They hold
+ * copies of settings, which can be secrets.
+ */
+export const LEFTOVER_KEY = /\/\.run\/[^/]+\/(?:turn|good)$/;

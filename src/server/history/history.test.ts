@@ -306,3 +306,18 @@ test("decodes only the intact start of a damaged file", async () => {
     { numRuns: 300 },
   );
 });
+
+test("never stores the copies of settings that a log of version 2.0 replays", async () => {
+  const { platform, store, apply, flush } = await start();
+  for (const index of [1, 2]) {
+    store.apply(
+      index,
+      kvs("set", "app/.run/web/good", { Value: Buffer.from(`password ${index}`) }),
+    );
+  }
+  apply(3, 4);
+  await flush();
+
+  expect(contentOf(platform)).toContain("value 3");
+  expect(contentOf(platform)).not.toContain("password");
+});

@@ -13,6 +13,7 @@ import { filterInSteps, forEachInSteps, type Steps } from "../../collections/ind
 import { timeAt } from "../../encoding/go/index.ts";
 import {
   isProcessCheck,
+  LEFTOVER_KEY,
   type ChangeKind,
   type HealthCheck,
   type Session,
@@ -285,6 +286,8 @@ export class History implements PreparingObserver, AsyncDisposable {
    * nor shown.
    */
   isExcluded(key: string): boolean {
+    // After an upgrade, a server can replay such keys from its log, even if they were deleted.
+    if (LEFTOVER_KEY.test(key)) return true;
     return this.options.excludePrefixes.some((prefix) => key.startsWith(prefix));
   }
 

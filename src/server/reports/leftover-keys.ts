@@ -6,11 +6,10 @@
  * the pause before the next one grows with the number of keys.
  */
 import { forEachInSteps, runInPortions } from "../../collections/index.ts";
-import type { ServerReport } from "../../model/index.ts";
+import { LEFTOVER_KEY, type ServerReport } from "../../model/index.ts";
 import { waitAtMost, type Platform } from "../../platform/index.ts";
 import type { Store } from "../state/index.ts";
 
-const LEFTOVER_KEY = /\/\.run\/[^/]+\/(?:turn|good)$/;
 const FOLDERS_MAX = 20;
 /** A million keys are scanned about every 17 minutes, which takes well under 0.1 % of a core. */
 const PAUSE_PER_KEY_MS = 1;

@@ -1,5 +1,5 @@
 /** Rollcall's version. */
-export const VERSION = "2.0.0";
+export const VERSION = "3.0.0";
 /** The earliest version that can run beside this one, and whose data directories this one reads. */
 export const PREVIOUS_VERSION = "2.0.0";
 /**

@@ -144,7 +144,7 @@ export type OldEvents = "ignore" | "deliver";
 export function localState({ clocks, membership, userEvents }: PushPullContext): SerfPushPull {
   return {
     LTime: clocks.members.time,
-    StatusLTimes: membership.table.statusTimes(),
+    StatusLTimes: membership.statusTimes(),
     LeftMembers: membership.table.withStatus("left").map(({ name }) => name),
     EventLTime: clocks.events.time,
     Events: userEvents.forPushPull(),

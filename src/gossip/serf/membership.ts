@@ -124,11 +124,28 @@ export class SerfMembership implements Disposable {
   applyStatusTime(intent: JoinIntent): void {
     const isNew = this.applyJoinIntent(intent);
     const isSelf = intent.Node === this.#options.self;
-    if (isNew && isSelf && this.#intention === "staying") this.broadcastJoin();
+    if (isNew && isSelf) this.broadcastJoin();
   }
 
-  /** Broadcasts a join intent with the current time. Also refutes a leave. */
+  /**
+   * Returns the status times for a push/pull. A leaving node omits its own, which the receiver
+   * would take for a join intent as new as the leave.
+   */
+  statusTimes(): Readonly<Record<string, number>> {
+    const times = this.table.statusTimes();
+    if (this.#intention === "staying") return times;
+
+    const { [this.#options.self]: _own, ...others } = times;
+    return others;
+  }
+
+  /**
+   * Broadcasts a join intent with the current time, which also refutes a leave. Does nothing once
+   * this node is leaving, because the others would then take its departure for a failure.
+   */
   broadcastJoin(): void {
+    if (this.#intention === "leaving") return;
+
     const { self, lamportClock, broadcasts } = this.#options;
     const body: JoinIntent = { LTime: lamportClock.time, Node: self };
     this.applyJoinIntent(body);

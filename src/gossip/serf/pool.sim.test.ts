@@ -367,6 +367,15 @@ test("coordinates estimate round-trip times", async () => {
   }
 });
 
+test("a join that ends during a leave does not make the node look failed", async () => {
+  await using pool = new Pool();
+  await pool.startMany(3);
+  const { serf } = pool.node("n2");
+
+  await pool.world.clock.until(Promise.all([serf.join([pool.node("n1").host]), serf.leave()]));
+  expect(pool.statusesOf("n2")).toEqual(["left", "left"]);
+});
+
 test("a stopped node leaves no timer", async () => {
   const pool = new Pool(1, () => ({ snapshotPath: "/serf.snapshot" }));
   const before = pool.world.clock.timerCount;

@@ -129,7 +129,7 @@ test("an app that succeeds at once, as a daemon's first process does, is no succ
 test("of two workers with one ID, only one starts, until its wrapper is killed", async () => {
   const command = commandOf(shell("echo ready; exec sleep 600"));
   const pair = [new Program(command), new Program(command)];
-  const outcomes = () => pair.map(({ output }) => /ready|its own -id/.exec(output)?.[0]);
+  const outcomes = () => pair.map(({ output }) => /ready|its own -id/.exec(output)?.[0] ?? "");
   await expect.poll(() => outcomes().toSorted()).toEqual(["its own -id", "ready"]);
 
   await pair[outcomes().indexOf("ready")]?.kill("SIGKILL");

@@ -6,13 +6,11 @@ import { createServer, type Server } from "node:http";
 import { startTestServer, type Handlers } from "../http/testkit.ts";
 import { connectHistory } from "../embed/connect-history.ts";
 import { RollcallError } from "../errors/index.ts";
-import { testMemory } from "../limits/testkit.ts";
-import { noLogger, noMeter, pause } from "../platform/index.ts";
+import { pause } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import type { Delegate, MethodName } from "../rpc/index.ts";
-import { startServer } from "../server/index.ts";
 import { testConfig } from "../config/testkit.ts";
-import { NODE_ID, singleServerPool } from "../server/testkit.ts";
+import { singleServerPool, startBareServer } from "../server/testkit.ts";
 import type { Child, ChildEnd, ChildRequest, CliHost, SignalName } from "./base/command.ts";
 import { runCli } from "./run-cli.ts";
 
@@ -206,17 +204,10 @@ export async function startCommandFixture({ hasMesh = false } = {}): Promise<Com
   const members = singleServerPool
     .members()
     .map((one) => ({ ...one, tags: { ...one.tags, ft_si: "1" } }));
-  const server = await startServer({
-    memory: testMemory(),
-    meter: noMeter,
+  const server = await startBareServer({
     platform,
-    logger: noLogger,
     config: { ...testConfig, connect: { ...testConfig.connect, isEnabled: hasMesh } },
-    nodeId: NODE_ID,
     pool: hasMesh ? { ...singleServerPool, members: () => members } : singleServerPool,
-    onFailure: (message) => {
-      throw new Error(message);
-    },
   });
   const calls: { method: MethodName; atMs: number }[] = [];
   const disposed = new AbortController();

@@ -1,28 +1,15 @@
 /** The leader loop of a single server, in virtual time. */
 import { expect, test } from "vitest";
-import { testMemory } from "../limits/testkit.ts";
 import { kvs, query, registration } from "./endpoints/testkit.ts";
 import { ZERO_CHECK, ZERO_KV_ENTRY, type Session, type TxnOp } from "../model/index.ts";
-import { noLogger, noMeter } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { startServer, type Server } from "./server.ts";
+import type { Server } from "./server.ts";
 import { testConfig } from "../config/testkit.ts";
-import { NODE_ID, singleServerPool } from "./testkit.ts";
+import { NODE_ID, startBareServer } from "./testkit.ts";
 import { TOMBSTONE_TTL_MS } from "./leader/tombstone-gc.ts";
 
 async function start({ platform = simPlatform({ seed: 1 }), config = testConfig } = {}) {
-  const server = await startServer({
-    memory: testMemory(),
-    meter: noMeter,
-    platform,
-    logger: noLogger,
-    config,
-    nodeId: NODE_ID,
-    pool: singleServerPool,
-    onFailure: (message) => {
-      throw new Error(message);
-    },
-  });
+  const server = await startBareServer({ platform, config });
   return { platform, server };
 }
 

@@ -1,10 +1,14 @@
 /**
- * A LAN pool for tests with a single server. The server is alive, so that it is registered and can
- * have sessions.
+ * A single server for tests, and its LAN pool. The server is alive, so that it is registered and
+ * can have sessions.
  */
 import { testConfig } from "../config/testkit.ts";
+import { testMemory } from "../limits/testkit.ts";
+import { noLogger, noMeter } from "../platform/index.ts";
 import type { PoolMember } from "../rpc/index.ts";
 import type { ServerPool } from "./routing/server-pool.ts";
+import { startServer, type Server } from "./server.ts";
+import type { ServerOptions } from "./server-setup.ts";
 
 export const NODE_ID = "11111111-1111-4111-8111-111111111111";
 
@@ -43,3 +47,23 @@ export const singleServerPool: ServerPool = {
     coordinates: () => new Map(),
   },
 };
+
+/**
+ * Starts a server without an agent around it. By default it is alone in its pool, has `testConfig`,
+ * logs nothing, and throws if it fails.
+ */
+export const startBareServer = (
+  options: Pick<ServerOptions, "platform"> & Partial<ServerOptions>,
+): Promise<Server> =>
+  startServer({
+    memory: testMemory(),
+    meter: noMeter,
+    logger: noLogger,
+    config: testConfig,
+    nodeId: NODE_ID,
+    pool: singleServerPool,
+    onFailure: (message) => {
+      throw new Error(message);
+    },
+    ...options,
+  });

@@ -5,15 +5,14 @@
  */
 import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
-import { testMemory } from "../../limits/testkit.ts";
-import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
+import { noLogger, type Logger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { encodeRaftRequest, type RaftRequest } from "../../raft/wire/index.ts";
 import { ZERO_CHECK } from "../../model/index.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
-import { startServer, type Server } from "../server.ts";
-import { NODE_ID, singleServerPool } from "../testkit.ts";
+import type { Server } from "../server.ts";
+import { singleServerPool, startBareServer } from "../testkit.ts";
 
 const OTHER_ID = "22222222-2222-4222-8222-222222222222";
 const RAFT_BYTE = Uint8Array.of(1);
@@ -37,9 +36,7 @@ async function start() {
       if (text.includes("refused")) warnings.push(fields);
     },
   };
-  const server = await startServer({
-    memory: testMemory(),
-    meter: noMeter,
+  const server = await startBareServer({
     platform,
     logger,
     config: {
@@ -49,11 +46,7 @@ async function start() {
       bindAddr: "10.0.0.1",
       dataDir: "/data",
     },
-    nodeId: NODE_ID,
     pool: { ...singleServerPool, members: () => [own, other] },
-    onFailure: (message) => {
-      throw new Error(message);
-    },
   });
   await platform.clock.run(5000);
   return { platform, server, warnings };

@@ -1,12 +1,11 @@
 /** Recovery from `raft/peers.json` (Consul docs: "Outage Recovery"). */
 import { beforeEach, expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
-import { testMemory } from "../../limits/testkit.ts";
 import { kvs, query } from "../endpoints/testkit.ts";
-import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
+import { noLogger, type Logger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
-import { startServer, type Server } from "../server.ts";
-import { NODE_ID, singleServerPool } from "../testkit.ts";
+import type { Server } from "../server.ts";
+import { NODE_ID, startBareServer } from "../testkit.ts";
 
 const PEERS = "/data/raft/peers.json";
 const INFO = "/data/raft/peers.info";
@@ -27,17 +26,10 @@ const logger: Logger = {
   named: () => logger,
 };
 async function start(): Promise<Server> {
-  const starting = startServer({
-    memory: testMemory(),
-    meter: noMeter,
+  const starting = startBareServer({
     platform,
     logger,
     config: { ...testConfig, devMode: false, bootstrap: true, dataDir: "/data" },
-    nodeId: NODE_ID,
-    pool: singleServerPool,
-    onFailure: (message) => {
-      throw new Error(message);
-    },
   });
   const server = await platform.clock.until(starting);
   await platform.clock.run(5000);

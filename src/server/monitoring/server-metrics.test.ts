@@ -8,18 +8,16 @@ import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { runSteps } from "../../collections/index.ts";
 import { testConfig } from "../../config/testkit.ts";
-import { testMemory } from "../../limits/testkit.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import type { Session } from "../../model/index.ts";
-import { Metrics, noLogger } from "../../platform/index.ts";
+import { Metrics } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { decodeCommand, Store } from "../state/index.ts";
 import { recordedCommands } from "../state/testkit.ts";
 import { startCluster } from "../../embed/testing/index.ts";
 import type { RaftStorage } from "../consensus/raft-storage.ts";
 import { ServerMetrics, timeCommands } from "./server-metrics.ts";
-import { startServer } from "../server.ts";
-import { NODE_ID, singleServerPool } from "../testkit.ts";
+import { startBareServer } from "../testkit.ts";
 import { TOMBSTONE_TTL_MS } from "../leader/tombstone-gc.ts";
 
 const testdata = (file: string): Buffer =>
@@ -69,16 +67,7 @@ test("measures every recorded Consul command by name and operation", () => {
 
 test("measures the leader loop", async () => {
   const { platform, clock, meter, counts } = setup();
-  await using server = await startServer({
-    memory: testMemory(),
-    meter,
-    platform,
-    logger: noLogger,
-    config: testConfig,
-    nodeId: NODE_ID,
-    pool: singleServerPool,
-    onFailure: () => {},
-  });
+  await using server = await startBareServer({ meter, platform, onFailure: () => {} });
   const sessionCount = () => server.gauges.find(({ name }) => name === "session_ttl.active")?.value;
   const before = counts();
   expect(before).toMatchObject({

@@ -5,7 +5,6 @@
 import { expect, test } from "vitest";
 import { loadConfig, type AclConfig } from "../../config/index.ts";
 import { testConfig } from "../../config/testkit.ts";
-import { testMemory } from "../../limits/testkit.ts";
 import {
   AclAuthMethod,
   AclBindingRule,
@@ -15,7 +14,6 @@ import {
   type AclToken,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
-import { noLogger, noMeter } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { MethodName, Methods, PoolMember } from "../../rpc/index.ts";
 import { ACL_CONFIG, MANAGEMENT_SECRET } from "../access/testkit.ts";
@@ -23,8 +21,8 @@ import { query } from "../endpoints/testkit.ts";
 // Loading it takes real time, and virtual time would pass meanwhile.
 import "../login/index.ts";
 import { pemOf, signJwt } from "../login/testkit.ts";
-import { startServer, type Server } from "../server.ts";
-import { NODE_ID, singleServerPool } from "../testkit.ts";
+import type { Server } from "../server.ts";
+import { singleServerPool, startBareServer } from "../testkit.ts";
 
 const TTL_MS = ACL_CONFIG.tokenTtlMs;
 const MADE_UP = "99999999-2222-4333-8444-555555555555";
@@ -39,11 +37,8 @@ async function setUp(secondaryAcl: Partial<AclConfig> = {}) {
     return { ...own, name: `n1.${dc}`, tags: { ...own.tags, dc, port: String(portOf(dc)) } };
   };
   const start = (datacenter: string, acl: AclConfig): Promise<Server> =>
-    startServer({
-      memory: testMemory(),
+    startBareServer({
       platform,
-      meter: noMeter,
-      logger: noLogger,
       config: {
         ...testConfig,
         datacenter,
@@ -52,14 +47,10 @@ async function setUp(secondaryAcl: Partial<AclConfig> = {}) {
         acl,
         tokens: { ...testConfig.tokens, replication: MANAGEMENT_SECRET },
       },
-      nodeId: NODE_ID,
       pool: {
         ...singleServerPool,
         members: () => [memberOf(datacenter)],
         wan: { ...singleServerPool.wan, members: () => ["dc1", "dc2"].map(memberOf) },
-      },
-      onFailure: (message) => {
-        throw new Error(message);
       },
     });
   const primary = await start("dc1", ACL_CONFIG);

@@ -2,12 +2,11 @@
 import { expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { testMemory } from "../../limits/testkit.ts";
-import { noLogger, noMeter } from "../../platform/index.ts";
+import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { DEFAULT_QUERY, ipAddress, requestSnapshot, RpcPool } from "../../rpc/index.ts";
 import { kvs } from "../endpoints/testkit.ts";
-import { startServer } from "../server.ts";
-import { NODE_ID, singleServerPool } from "../testkit.ts";
+import { NODE_ID, startBareServer } from "../testkit.ts";
 
 const SERVER = { name: "n1", address: "10.0.0.1:8300" };
 const HERE = { datacenter: "", consistency: "default", token: "" } as const;
@@ -19,20 +18,12 @@ async function outcomes(
 ): Promise<Record<string, string>> {
   const platform = simPlatform({ seed: 1 });
   const { clock, scheduler } = platform;
-  const server = await startServer({
-    memory: testMemory(),
-    meter: noMeter,
+  const server = await startBareServer({
     platform,
-    logger: noLogger,
     config: {
       ...testConfig,
       bindAddr: "10.0.0.1",
       acl: { ...testConfig.acl, ...acl },
-    },
-    nodeId: NODE_ID,
-    pool: singleServerPool,
-    onFailure: (message) => {
-      throw new Error(message);
     },
   });
   await clock.run(5000);

@@ -7,16 +7,14 @@ import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
 import { messageOf } from "../../errors/index.ts";
-import { testMemory } from "../../limits/testkit.ts";
 import { kvs, query } from "../endpoints/testkit.ts";
 import { ZERO_SESSION, type Session } from "../../model/index.ts";
-import { noLogger, noMeter } from "../../platform/index.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { readArchive, writeArchive } from "../snapshot/index.ts";
-import { startServer, type Server } from "../server.ts";
+import type { Server } from "../server.ts";
 import { ServerSnapshots, type ServerSnapshotsOptions } from "./snapshot-endpoint.ts";
-import { NODE_ID, singleServerPool } from "../testkit.ts";
+import { NODE_ID, startBareServer } from "../testkit.ts";
 
 const BACKUP = readFileSync(new URL("../snapshot/testdata/backup.snap", import.meta.url));
 const HERE = { datacenter: "", consistency: "default", token: "" } as const;
@@ -32,17 +30,9 @@ async function* slices(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
   for (let at = 0; at < bytes.length; at += 1000) yield bytes.subarray(at, at + 1000);
 }
 async function start(platform: SimPlatform, devMode: boolean): Promise<Server> {
-  const server = await startServer({
-    memory: testMemory(),
-    meter: noMeter,
+  const server = await startBareServer({
     platform,
-    logger: noLogger,
     config: { ...testConfig, devMode, bootstrap: true, dataDir: "/data" },
-    nodeId: NODE_ID,
-    pool: singleServerPool,
-    onFailure: (message) => {
-      throw new Error(message);
-    },
   });
   await platform.clock.run(5000);
   return server;

@@ -5,9 +5,8 @@
  */
 import { beforeEach, describe, expect, test } from "vitest";
 import { testConfig } from "../../config/testkit.ts";
-import { testMemory } from "../../limits/testkit.ts";
 import { kvs, query } from "../endpoints/testkit.ts";
-import { noLogger, noMeter } from "../../platform/index.ts";
+import { noLogger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { bootstrap, type Entry } from "../../raft/index.ts";
 import { toWalEntry } from "../../raft/core/entry.ts";
@@ -21,8 +20,7 @@ import {
   type DataDirInspection,
 } from "./disaster-recovery.ts";
 import { openRaftStorage } from "../consensus/raft-storage.ts";
-import { startServer } from "../server.ts";
-import { singleServerPool } from "../testkit.ts";
+import { startBareServer } from "../testkit.ts";
 
 const IDS = ["a", "b", "c"].map((name) => `${name.repeat(8)}-1111-4111-8111-111111111111`);
 const [A = "", B = "", C = ""] = IDS;
@@ -166,17 +164,10 @@ test("a recovered server leads a cluster with all its entries", async () => {
     configuration: { servers: [{ id: A, address: ADDRESS, suffrage: "voter" }] },
   });
   const server = await until(
-    startServer({
-      memory: testMemory(),
-      meter: noMeter,
+    startBareServer({
       platform,
-      logger: noLogger,
       config: { ...testConfig, devMode: false, bootstrap: false, dataDir: "/a" },
       nodeId: A,
-      pool: singleServerPool,
-      onFailure: (message) => {
-        throw new Error(message);
-      },
     }),
   );
   await platform.clock.run(10_000);

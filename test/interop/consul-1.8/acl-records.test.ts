@@ -8,14 +8,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { testConfig } from "../../../src/config/testkit.ts";
-import { testMemory } from "../../../src/limits/testkit.ts";
 import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../../src/model/index.ts";
 import { zeroValue } from "../../../src/model/schema/zero-value.ts";
-import { noLogger, noMeter } from "../../../src/platform/index.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { ACL_CONFIG, MANAGEMENT_SECRET } from "../../../src/server/access/testkit.ts";
-import { startServer } from "../../../src/server/server.ts";
-import { NODE_ID, singleServerPool } from "../../../src/server/testkit.ts";
+import { singleServerPool, startBareServer } from "../../../src/server/testkit.ts";
 import {
   createDirectory,
   eventually,
@@ -32,22 +29,15 @@ const get = (path: string, token: string) =>
 
 /** Writes the snapshot of a Rollcall server to a file. Returns the token that it contains. */
 async function writeSnapshot(file: string): Promise<AclToken> {
-  const server = await startServer({
-    memory: testMemory(),
+  const server = await startBareServer({
     platform: simPlatform({ seed: 1 }),
-    meter: noMeter,
-    logger: noLogger,
     config: { ...testConfig, acl: ACL_CONFIG },
-    nodeId: NODE_ID,
     pool: {
       ...singleServerPool,
       members: () =>
         singleServerPool
           .members()
           .map((member) => ({ ...member, tags: { ...member.tags, build: "1.8.7:" } })),
-    },
-    onFailure: (message) => {
-      throw new Error(message);
     },
   });
   const { delegate } = server;

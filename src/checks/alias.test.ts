@@ -1,8 +1,7 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
+import { measureHeap } from "../platform/testkit.ts";
 import { decisiveChecks, evaluateAlias, retryDelayMs } from "./alias.ts";
 import type { AliasedCheck, AliasedChecks, CheckContext } from "./check-context.ts";
 import { show, start } from "./testkit.ts";
@@ -306,18 +305,14 @@ test.each(["Name", "Output"])(
   "keeps only the start of a long %s in memory",
   { tags: "ci" },
   (field) => {
-    setFlagsFromString("--expose-gc");
-    const collectGarbage = runInNewContext("gc") as () => void;
     const checks = [{ ...check("a@ critical"), [field]: "x".repeat(500_000) }];
     const definition = { AliasService: "", AliasNode: "n1" };
     const target = { checkId: "alias", definition, outputMaxLength: 5000 };
-    collectGarbage();
-    const before = process.memoryUsage().heapUsed;
+    const before = measureHeap();
     const results = Array.from({ length: 200 }, () =>
       evaluateAlias({ ...aliased([], []), checks }, target),
     );
-    collectGarbage();
-    expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
+    expect(measureHeap() - before).toBeLessThan(10_000_000);
     expect(results[0]?.output).toHaveLength(5000);
   },
 );

@@ -3,12 +3,11 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:h
 import type { AddressInfo } from "node:net";
 import { connect as connectTcp, createServer, type Server } from "node:net";
 import type { Duplex } from "node:stream";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { MemoryBudget } from "../limits/index.ts";
 import { testMemory } from "../limits/testkit.ts";
 import { simPlatform } from "../platform/sim/index.ts";
+import { collectGarbage } from "../platform/testkit.ts";
 import { toFrames } from "./frames.ts";
 import { GrpcServer } from "./grpc-server.ts";
 
@@ -191,8 +190,6 @@ test("closes connections whose caller is not accepted in time", async () => {
 });
 
 test("keeps no connection in memory that sent another protocol", async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
   const references: WeakRef<Duplex>[] = [];
   listener.removeAllListeners("connection").on("connection", (socket) => {
     references.push(new WeakRef(socket));

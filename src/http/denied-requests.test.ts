@@ -1,10 +1,9 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { DENY_ALL, requireAccess } from "../acl/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { RepeatLimit } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
+import { collectGarbage, measureHeap } from "../platform/testkit.ts";
 import { parseQuery } from "./query-string.ts";
 import { parseTarget } from "./target.ts";
 import { startTestServer } from "./testkit.ts";
@@ -104,8 +103,6 @@ test(
   "keeps a small part of long requests in memory: their permissions, names and tokens",
   { tags: "ci" },
   () => {
-    setFlagsFromString("--expose-gc");
-    const collectGarbage = runInNewContext("gc") as () => void;
     const denied = new RepeatLimit(simPlatform({ seed: 1 }).clock);
     const stored = new Set<string>();
     const rules = {
@@ -113,8 +110,7 @@ test(
       prefixOfName: () => undefined,
       allowUnprintable: false,
     };
-    collectGarbage();
-    const before = process.memoryUsage().heapUsed;
+    const before = measureHeap();
     for (let i = 0; i < 100; i += 1) {
       const long = "x".repeat(500_000);
       const url = `/v1/agent/service/service-number-${i}?token=the-secret-of-token-${i}&x=${long}`;

@@ -1,7 +1,9 @@
 /**
- * Measures work in tests of complexity, which must have the same result on fast, slow and busy
- * machines.
+ * Measures work and memory in tests of complexity, which must have the same result on fast, slow
+ * and busy machines.
  */
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 
 // oxlint-disable-next-line no-restricted-globals -- a simulated clock cannot measure CPU time
 const cpuUsage = (since?: NodeJS.CpuUsage): NodeJS.CpuUsage => process.cpuUsage(since);
@@ -47,4 +49,22 @@ export function startCpuTimer(): () => number {
     const seconds = cpuSecondsSince(start);
     return seconds < UNCALIBRATED_MAX_SECONDS ? seconds : seconds / measureSlowdown();
   };
+}
+
+let gc: (() => void) | undefined;
+
+/** Runs a full garbage collection. */
+export function collectGarbage(): void {
+  if (gc === undefined) {
+    setFlagsFromString("--expose-gc");
+    gc = runInNewContext("gc") as () => void;
+  }
+  gc();
+}
+
+/** Collects garbage, and returns the bytes that remain on the heap. Buffers are not part of it. */
+export function measureHeap(): number {
+  collectGarbage();
+  // oxlint-disable-next-line no-restricted-globals -- a simulated host cannot measure the heap
+  return process.memoryUsage().heapUsed;
 }

@@ -1,8 +1,7 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { ZERO_CHECK, type HealthCheck } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { measureHeap } from "../../platform/testkit.ts";
 import type { Delegate } from "../../rpc/index.ts";
 import { AliasedNodes } from "./aliased-nodes.ts";
 
@@ -71,8 +70,6 @@ test("a shared query ends with the last alias that waits for it", () => {
 });
 
 test("keeps no checks in memory while it looks up a service", { tags: "ci" }, async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
   let answerLookup: ((answer: object) => void) | undefined;
   const call = (method: string): Promise<object> => {
     if (method !== "Health.NodeChecks") return new Promise((resolve) => (answerLookup = resolve));
@@ -81,13 +78,11 @@ test("keeps no checks in memory while it looks up a service", { tags: "ci" }, as
   };
   const nodes = new AliasedNodes({ call } as Delegate);
   const { signal } = new AbortController();
-  collectGarbage();
-  const before = process.memoryUsage().heapUsed;
+  const before = measureHeap();
   const result = nodes.read({ node: "n1", token: "", serviceId: "idle" }, 0, signal);
   await simPlatform({ seed: 1 }).clock.run(1);
   expect(answerLookup).toBeDefined();
-  collectGarbage();
-  expect(process.memoryUsage().heapUsed - before).toBeLessThan(10_000_000);
+  expect(measureHeap() - before).toBeLessThan(10_000_000);
   answerLookup?.({ value: { NodeServices: null } });
   expect(await result).toMatchObject({ index: 7, checks: [{ CheckID: "n" }] });
 });

@@ -1,13 +1,10 @@
 /** @module-tag ci */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { sidecarOf } from "../../mesh/xds/testkit.ts";
+import { collectGarbage } from "../../platform/testkit.ts";
 import { agentWith } from "./testkit.ts";
 
 test("the queries of a proxy do not keep its earlier snapshots in memory", async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
   const proxy = sidecarOf("web", { Mode: "transparent" }, { Port: 21_000 });
   using agent = await agentWith(proxy);
   agent.state.markConfigured(proxy.ID);

@@ -1,9 +1,8 @@
 import { IncomingMessage, Server } from "node:http";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { afterEach, expect, test, vi } from "vitest";
 import { testMemory, testMemoryWith } from "../../limits/testkit.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { collectGarbage } from "../../platform/testkit.ts";
 import { startTestServer, TEST_CONFIG } from "../testkit.ts";
 
 const MIB = 1024 * 1024;
@@ -51,8 +50,6 @@ test(
   "an idle connection keeps neither the head nor the body of its last request",
   { tags: "ci" },
   async () => {
-    setFlagsFromString("--expose-gc");
-    const collectGarbage = runInNewContext("gc") as () => void;
     const usedBytes = (): number => {
       // The second collection waits until the buffers of the first one are freed.
       collectGarbage();

@@ -1,9 +1,7 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
-import { startCpuTimer } from "../../platform/testkit.ts";
+import { measureHeap, startCpuTimer } from "../../platform/testkit.ts";
 import { compileRegex as compile, RegexBudget, regexMatcher, submatchFinder } from "./regex.ts";
 
 const compileRegex = (pattern: string) => compile(pattern, new RegexBudget());
@@ -370,12 +368,9 @@ test("a long pattern has the same groups and errors as a short one", () => {
 });
 
 test("an unused pattern keeps no compiled program in memory", { tags: "ci" }, async () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
   const usedBytes = async (): Promise<number> => {
     await yieldToEventLoop();
-    collectGarbage();
-    return process.memoryUsage().heapUsed;
+    return measureHeap();
   };
   const before = await usedBytes();
   const patterns = Array.from({ length: 40 }, (_, at) => `${"a{1000}".repeat(9)}|b${at}`);

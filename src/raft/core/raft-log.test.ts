@@ -1,14 +1,11 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { describe, expect, test } from "vitest";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
+import { collectGarbage } from "../../platform/testkit.ts";
 import { entrySizeBytes, type Entry } from "./entry.ts";
 import { EMPTY_LOG, RaftLog } from "./raft-log.ts";
 import { commands, configuration, configurationEntry, snapshotAt } from "./scripted-testkit.ts";
 
 test("entries that were removed from the recent ones use no memory", async () => {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc") as () => void;
   const log = new RaftLog(EMPTY_LOG);
   const references = Array.from({ length: 100 }, (_, at) => {
     const entry: Entry = {
@@ -22,7 +19,7 @@ test("entries that were removed from the recent ones use no memory", async () =>
     return new WeakRef(entry);
   });
   await yieldToEventLoop();
-  collect();
+  collectGarbage();
   const alive = references.flatMap((reference) => reference.deref()?.index ?? []);
   expect(alive).toEqual([98, 99, 100]);
   expect(log.recent(98, 10, Infinity)).toHaveLength(3);

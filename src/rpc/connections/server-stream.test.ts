@@ -1,7 +1,5 @@
 // The server side of an RPC stream: requests may be split into chunks of any size.
 import { PassThrough } from "node:stream";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { describe, expect, test, vi } from "vitest";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { LimitError, LimitLog, StreamMemory } from "../../limits/index.ts";
@@ -11,6 +9,7 @@ import { MsgpackWriter } from "../../encoding/msgpack/index.ts";
 import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import { collectGarbage } from "../../platform/testkit.ts";
 import type { UsageSink } from "../top/index.ts";
 import { errorOfText } from "../call-failure.ts";
 import type { ByteStream } from "../byte-stream.ts";
@@ -477,8 +476,6 @@ test(
   "a stream that its client keeps open does not keep a refused request in memory",
   { tags: "ci" },
   () => {
-    setFlagsFromString("--expose-gc");
-    const collectGarbage = runInNewContext("gc") as () => void;
     const usedBytes = (): number => {
       collectGarbage();
       // V8 frees buffers in the background, and finishes this before the next collection.

@@ -1,5 +1,3 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
@@ -15,6 +13,7 @@ import {
   type StateChange,
   type TxnOp,
 } from "../../model/index.ts";
+import { measureHeap } from "../../platform/testkit.ts";
 import { finishMigrationCommand, Store } from "../state/index.ts";
 import {
   ALL_CHANGES,
@@ -276,20 +275,14 @@ test("returns the last versions, latest first, without those that only changed t
 
 test("does not keep the long outputs of checks in memory", { tags: "ci" }, async () => {
   const server = endpointsUnderTest();
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
-  const usedBytes = (): number => {
-    collectGarbage();
-    return process.memoryUsage().heapUsed;
-  };
-  const before = usedBytes();
+  const before = measureHeap();
   for (let i = 1; i <= 200; i++) {
     // The output is a new text each time, as it is in a decoded command.
     const output = Buffer.alloc(1_000_000, `${i} `).toString();
     const status = i % 2 === 0 ? "critical" : "warning";
     server.apply(register({ service: web, checks: [check(status, output)] }));
   }
-  expect(usedBytes() - before).toBeLessThan(50_000_000);
+  expect(measureHeap() - before).toBeLessThan(50_000_000);
   expect((await changesOf(server)).length).toBeGreaterThan(190);
 });
 

@@ -1,9 +1,8 @@
 /** Thousands of reads can wait at the same time, so each must keep little memory. */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import type { RollcallError } from "../../errors/index.ts";
 import { PreparedQuery, ZERO_TOKEN, zeroValue } from "../../model/index.ts";
+import { measureHeap } from "../../platform/testkit.ts";
 import { errorOfText } from "../../rpc/call-failure.ts";
 import { missingMeta } from "../../rpc/index.ts";
 import { aclUnderTest } from "../access/testkit.ts";
@@ -19,12 +18,6 @@ const statusOf = (reply: Promise<unknown>): Promise<number> =>
   );
 
 test("a filter for node metadata keeps no memory for each node", { tags: "ci" }, () => {
-  setFlagsFromString("--expose-gc");
-  const collectGarbage = runInNewContext("gc") as () => void;
-  const measureHeap = (): number => {
-    collectGarbage();
-    return process.memoryUsage().heapUsed;
-  };
   const nodes = listOf(2000, (at) => ({ rack: `r${at}` }));
   const filters = listOf(500, (at) => ({ rack: `r${at}` }));
   const select = () => filters.map((wanted) => nodes.filter((meta) => !missingMeta(meta, wanted)));

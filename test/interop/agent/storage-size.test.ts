@@ -4,8 +4,6 @@
  *
  * @module-tag nightly
  */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { decodeConfigEntry, normalizeConfigEntry } from "../../../src/mesh/config-entries/index.ts";
 import {
@@ -14,6 +12,7 @@ import {
   type Command,
   type NodeService,
 } from "../../../src/model/index.ts";
+import { collectGarbage } from "../../../src/platform/testkit.ts";
 import { kvs, registration, session } from "../../../src/server/endpoints/testkit.ts";
 import {
   aclCommand,
@@ -23,9 +22,6 @@ import {
   finishMigrationCommand,
   Store,
 } from "../../../src/server/state/index.ts";
-
-setFlagsFromString("--expose-gc");
-const collectGarbage = runInNewContext("gc") as () => void;
 
 const FILLED_BYTES = 8 * 2 ** 20;
 

@@ -2,18 +2,9 @@
  * Maps with integer keys, for which V8 can allocate arrays of many kilobytes, on their way through
  * a complete agent.
  */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { startTestAgent } from "../../../src/agent/testkit.ts";
-
-setFlagsFromString("--expose-gc");
-const collectGarbage = runInNewContext("gc") as () => void;
-
-function heapBytes(): number {
-  collectGarbage();
-  return process.memoryUsage().heapUsed;
-}
+import { measureHeap } from "../../../src/platform/testkit.ts";
 
 const SPARSE = JSON.parse('{"1023":"","2575":""}') as object;
 const listOf = (count: number): object[] => Array.from({ length: count }, () => SPARSE);
@@ -55,11 +46,11 @@ test.each(Object.entries(REQUESTS))(
     const { clock } = agent.platform;
     await clock.until(agent.put(...of(1)));
     await clock.run(5000);
-    const beforeBytes = heapBytes();
+    const beforeBytes = measureHeap();
     await clock.until(agent.put(...of(1000)));
     await clock.run(5000);
     // One copy with arrays needs 31 MB.
-    expect(heapBytes() - beforeBytes).toBeLessThan(15_000_000);
+    expect(measureHeap() - beforeBytes).toBeLessThan(15_000_000);
   },
 );
 

@@ -16,7 +16,7 @@ import {
   randomCommand,
   SERVICES,
 } from "../server/endpoints/random-commands.testkit.ts";
-import { endpointsUnderTest, registration, uncachedDelegate } from "../server/endpoints/testkit.ts";
+import { endpointsUnderTest, register, uncachedDelegate } from "../server/endpoints/testkit.ts";
 import { createHandler, type Handle } from "./handler.ts";
 import { query, showMessage, testConfig, testRecursors, type ShownMessage } from "./testkit.ts";
 
@@ -44,12 +44,11 @@ const registerWithName = (target: string): fc.Arbitrary<Command> =>
       const Address = of === "service" ? target : "";
       const address = of === "node" ? target : "10.0.0.3";
       const Service = { ID: "named", Service: service, Address, TaggedAddresses };
-      return { type: "Register", body: registration(node, { address, service: Service }) };
+      return register(node, { address, service: Service });
     });
-const servers = fc.constantFrom(...NODES).map((node): Command => ({
-  type: "Register",
-  body: registration(node, { service: { ID: "consul", Service: "consul" } }),
-}));
+const servers = fc
+  .constantFrom(...NODES)
+  .map((node): Command => register(node, { service: { ID: "consul", Service: "consul" } }));
 const commandWith = (target: string): fc.Arbitrary<Command> =>
   fc.oneof(
     { weight: 5, arbitrary: randomCommand },

@@ -15,7 +15,7 @@ import {
   type TxnOp,
 } from "../model/index.ts";
 import { caContextOf } from "./ca/testkit.ts";
-import { endpointsUnderTest, kvs, registration, session } from "./endpoints/testkit.ts";
+import { endpointsUnderTest, kvs, register, session } from "./endpoints/testkit.ts";
 import {
   aclCommand,
   configEntryCommand,
@@ -116,7 +116,7 @@ describe("an instance whose check spells its ID in another way", () => {
 
   function startWithInstance(server = startServer()) {
     const checks = [{ CheckID: "c", ServiceID: "db1", Status: "passing" }];
-    server.apply({ type: "Register", body: registration("x", { service: Service, checks }) });
+    server.apply(register("x", { service: Service, checks }));
     return { ...server, count: () => server.store.view().instances("db").length };
   }
 
@@ -159,7 +159,7 @@ describe("an instance whose check spells its ID in another way", () => {
 test("the ID of a session ignores case", () => {
   const { apply, store } = startServer();
   const ID = "abcdef00-0000-4000-8000-000000000000";
-  apply({ type: "Register", body: registration("x") });
+  apply(register("x"));
   apply(session("create", { ID, Node: "x" }));
   expect(apply(kvs("lock", "k", { Session: ID.toUpperCase() }))).toMatchObject({ value: true });
   expect(apply(session("destroy", { ID: ID.toUpperCase() }))).toMatchObject({

@@ -15,7 +15,7 @@ import {
   endpointsUnderTest,
   kvs,
   query,
-  registration,
+  register,
   session,
 } from "../../server/endpoints/testkit.ts";
 import { RemoteExec } from "./remote-exec.ts";
@@ -52,7 +52,7 @@ async function underTest(program: SimProgram, job = jobOf({ Command: "work" })) 
   };
   for (const name of ["/bin/sh", "cmd", "work"]) platform.processes.register(name, record);
   await platform.disk.makeDirectory("/tmp");
-  apply({ type: "Register", body: registration("n1") });
+  apply(register("n1"));
   apply(session("create", { ID: SESSION, Node: "n1", Behavior: "delete" }));
   apply(kvs("lock", `${ROOT}/job`, { Value: Buffer.from(job), Session: SESSION }));
 

@@ -2,7 +2,7 @@
  * Calls every RPC method with a token without permissions. A method that is missing in `CALLS` does
  * not compile, and one whose rule lets everything through is found.
  */
-import { ALL_CHANGES } from "../endpoints/testkit.ts";
+import { ALL_CHANGES, register } from "../endpoints/testkit.ts";
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import {
@@ -93,10 +93,10 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
     { CheckID: "s", Name: MARK, Status: "passing", ServiceID: "web", ServiceName: "web" },
   ];
   const web = { ID: "web", Service: "web", Tags: [MARK] };
-  apply({ type: "Register", body: registration("n1", { service: web, checks, meta }) });
+  apply(register("n1", { service: web, checks, meta }));
   const Proxy = { ...ZERO_PROXY, DestinationServiceName: "web" };
   const proxy = { ID: "p", Service: "p", Kind: "connect-proxy", Tags: [MARK], Proxy };
-  apply({ type: "Register", body: registration("n1", { service: proxy, meta }) });
+  apply(register("n1", { service: proxy, meta }));
   apply(kvs("set", "a/key", { Value: new TextEncoder().encode("x") }));
   apply(kvs("set", `a/${MARK}`));
   const Session = { ...ZERO_SESSION, ID: SESSION_ID, Node: "n1", Name: MARK };
@@ -119,7 +119,7 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   const defaults = { ...zeroValue(ServiceDefaults), Kind: "service-defaults", Name: "web" };
   apply(configEntryCommand("upsert", { ...defaults, Protocol: MARK }));
   const gateway = { ID: "g", Service: "p", Kind: "ingress-gateway", Tags: [MARK] };
-  apply({ type: "Register", body: registration("n1", { service: gateway, meta }) });
+  apply(register("n1", { service: gateway, meta }));
   const instance = zeroValue(CheckServiceNode);
   const MeshGateways = [{ ...instance, Service: { ...instance.Service, Service: MARK } }];
   apply(
@@ -132,7 +132,7 @@ async function setUp(): Promise<AclUnderTest & { readonly denied: string }> {
   const Listeners = [{ Port: 80, Protocol: MARK, Services: [{ Name: "web" }] }];
   const ingress = JSON.stringify({ Kind: "ingress-gateway", Name: "p", Listeners });
   apply(configEntryCommand("upsert", decodeConfigEntry(ingress)));
-  apply({ type: "Register", body: registration("n3", { service: { ID: MARK, Service: MARK } }) });
+  apply(register("n3", { service: { ID: MARK, Service: MARK } }));
   const Destination = { Addresses: ["10.0.0.9"], Port: 1 };
   apply(configEntryCommand("upsert", { ...defaults, Name: MARK, Destination }));
   const allowed = { SourceName: "other", DestinationName: MARK, Action: "allow" as const };

@@ -16,7 +16,7 @@ import {
   type TxnOp,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
-import { kvs, query, registration } from "../endpoints/testkit.ts";
+import { kvs, query, register, registration } from "../endpoints/testkit.ts";
 import { encodeCommand } from "../state/index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
 
@@ -106,7 +106,7 @@ test("only callers with acl:write explain a query without a name", async () => {
 
 test("anyone with the ID of a session stores a query without a name", async () => {
   const acl = await aclUnderTest();
-  acl.apply({ type: "Register", body: registration("n1") });
+  acl.apply(register("n1"));
   const Session = await acl.call("Session.Apply", {
     Op: "create",
     Session: { ...ZERO_SESSION, Node: "n1" },
@@ -127,10 +127,7 @@ test("anyone with the ID of a session stores a query without a name", async () =
 test("a caller with node:write changes all checks of the node in a transaction", async () => {
   const acl = await aclUnderTest();
   const checks = [{ CheckID: "c", Name: "c", ServiceID: "web", ServiceName: "web" }];
-  acl.apply({
-    type: "Register",
-    body: registration("n1", { service: { ID: "web", Service: "web" }, checks }),
-  });
+  acl.apply(register("n1", { service: { ID: "web", Service: "web" }, checks }));
   const Token = await tokenWith(acl, 'node "n1" { policy = "write" }');
   const apply = (Node: string) => {
     const Check = { ...zeroValue(HealthCheck), Node, CheckID: "c" };
@@ -147,10 +144,7 @@ test("the summary of the catalog counts only the instances that the caller may s
   const acl = await aclUnderTest();
   for (const name of ["n1", "n2"]) {
     for (const Service of ["web", "db"]) {
-      acl.apply({
-        type: "Register",
-        body: registration(name, { service: { ID: Service, Service } }),
-      });
+      acl.apply(register(name, { service: { ID: Service, Service } }));
     }
   }
   const rules = 'node "n1" { policy = "read" } service "web" { policy = "read" }';
@@ -192,7 +186,7 @@ test("writes that need no permission append only small commands", async () => {
 
 test("a registration that only skips its node needs permission for it", async () => {
   const { apply, delegate } = await aclUnderTest();
-  apply({ type: "Register", body: registration("n1") });
+  apply(register("n1"));
   const request = { ...registration("n1"), SkipNodeUpdate: true, NodeMeta: { a: "x".repeat(500) } };
   await expect(delegate.call("Catalog.Register", request)).rejects.toThrow("Permission denied");
 });

@@ -19,7 +19,7 @@ import {
   type TxnResult,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
-import { query, registration } from "../endpoints/testkit.ts";
+import { query, register } from "../endpoints/testkit.ts";
 import { legacyIntentionCommand } from "../state/index.ts";
 import { requireDeregistration } from "./affected-records.ts";
 import { canReadEntry } from "./config-entry.ts";
@@ -186,14 +186,8 @@ describe("a prepared query with the name old", () => {
 async function serverWithInstance(permissions: string) {
   const server = await serverWithToken(permissions);
   const checks = [{ CheckID: "c", ServiceID: "s" }, { CheckID: "disk" }];
-  server.apply({
-    type: "Register",
-    body: registration("n1", { id: ID, service: { ID: "s", Service: "old" }, checks }),
-  });
-  server.apply({
-    type: "Register",
-    body: registration("n1", { id: ID, service: { ID: "s", Service: "web" } }),
-  });
+  server.apply(register("n1", { id: ID, service: { ID: "s", Service: "old" }, checks }));
+  server.apply(register("n1", { id: ID, service: { ID: "s", Service: "web" } }));
   return server;
 }
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { LIMITS } from "../../limits/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { ANONYMOUS_ACCESSOR_ID, ZERO_QUERY, type ConfigEntry } from "../../model/index.ts";
-import { registration, session } from "../endpoints/testkit.ts";
+import { register, session } from "../endpoints/testkit.ts";
 import type { AccessRule } from "./access-rule.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import {
@@ -43,10 +43,7 @@ type Method = keyof typeof RULES;
 
 const SESSION = "5e551011-0000-4000-8000-000000000001";
 const CONTEXT = contextAfter(
-  {
-    type: "Register",
-    body: registration("n1", { service: { ID: "web-1", Service: "web" } }),
-  },
+  register("n1", { service: { ID: "web-1", Service: "web" } }),
   session("create", { ID: SESSION, Node: "n1" }),
 );
 

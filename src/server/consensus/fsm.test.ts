@@ -14,7 +14,7 @@ import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { randomCommand } from "../endpoints/random-commands.testkit.ts";
-import { kvs, registration } from "../endpoints/testkit.ts";
+import { kvs, register, registration } from "../endpoints/testkit.ts";
 import { createFsm, skipTypes } from "./fsm.ts";
 import { timeCommands } from "../monitoring/server-metrics.ts";
 import {
@@ -164,10 +164,7 @@ describe("an entry that cannot be applied", () => {
     ["with a field of another type", Buffer.concat([set.subarray(0, 1), ANY.encode({ Op: 1n })])],
     [
       "beyond the limits of the decoder",
-      encodeCommand({
-        type: "Register",
-        body: registration("n", { meta: { ["k".repeat(9000)]: "" } }),
-      }),
+      encodeCommand(register("n", { meta: { ["k".repeat(9000)]: "" } })),
     ],
     ["with an invalid chunk", set, Uint8Array.of(24, 0)],
   ])(

@@ -6,7 +6,7 @@ import type { Command, TxnOp } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { KEYS, randomCommand, SESSIONS } from "../endpoints/random-commands.testkit.ts";
-import { kvs, registration, session } from "../endpoints/testkit.ts";
+import { kvs, register, session } from "../endpoints/testkit.ts";
 import { LockDelays } from "../leader/session-timers.ts";
 import { encodeSnapshot, Store, type CachedResult } from "../state/index.ts";
 import { createFsm } from "./fsm.ts";
@@ -95,12 +95,12 @@ test(
 function largeStore(): Store {
   const store = Object.assign(new Store(), { stepsPerPause: 4 });
   const apply = (command: Command): unknown => store.apply(store.lastIndex + 1, command);
-  apply({ type: "Register", body: registration("n1") });
+  apply(register("n1"));
   apply(session("create", { ID, Node: "n1", Behavior: "delete", LockDelay: 1e9 }));
   apply(kvs("set", "a/b"));
   for (let at = 0; at < COUNT; at += 1) {
     const service = { ID: `web${at}`, Service: `web${at}` };
-    apply({ type: "Register", body: registration("n2", { service }) });
+    apply(register("n2", { service }));
     apply(kvs("lock", `a/${at}`, { Session: ID }));
     for (const op of ["set", "delete"] as const) apply(kvs(op, `old/${at}`));
   }
@@ -122,7 +122,7 @@ test.each<[string, number, Command]>([
   ["commits a transaction", 3, txn(kvs("set", "z"), DELETE_TREE, kvs("set", "a"))],
   ["rolls a transaction back", 3, txn(kvs("set", "z"), DELETE_TREE, kvs("cas", "z"))],
   ["ends a session", 40, session("destroy", { ID })],
-  ["changes a node", 1, { type: "Register", body: registration("n2", { address: "10.0.0.2" }) }],
+  ["changes a node", 1, register("n2", { address: "10.0.0.2" })],
   ["deregisters a node", 40, { type: "Deregister", body: NODE }],
   [
     "reaps tombstones",

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ZERO_KV_ENTRY, type Command, type TxnOp } from "../../model/index.ts";
-import { endpointsUnderTest, kvs, registration, session } from "../endpoints/testkit.ts";
+import { endpointsUnderTest, kvs, register, session } from "../endpoints/testkit.ts";
 import { PendingInvalidations } from "./pending-invalidations.ts";
 
 const HOLDER = "00000000-0000-0000-0000-000000000001";
@@ -16,7 +16,7 @@ const lockOp = (Key: string): TxnOp => ({
  */
 function setUp() {
   const { apply, store, platform } = endpointsUnderTest();
-  apply({ type: "Register", body: registration("n1") });
+  apply(register("n1"));
   apply(session("create", { ID: HOLDER, Node: "n1" }));
   apply(kvs("lock", "lock", { Session: HOLDER }));
   const invalidations = new PendingInvalidations(store, platform.scheduler);
@@ -49,7 +49,7 @@ test("a lock waits for a transaction that writes the node of its holder, but not
 test("waits for thousands of acquires in flight instead of examining them", async () => {
   const { invalidations, propose, commit, clock } = setUp();
   const keys = Array.from({ length: 999 }, () => "lock");
-  propose({ type: "Register", body: registration("other") });
+  propose(register("other"));
   propose(txn(keys.map(lockOp)));
   expect(invalidations.wait(["lock"], [])).toBeUndefined();
   const wait = invalidations.wait(keys, []);

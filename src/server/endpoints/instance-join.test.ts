@@ -9,7 +9,7 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
-import { endpointsUnderTest, query, registration } from "./testkit.ts";
+import { endpointsUnderTest, query, register, registration } from "./testkit.ts";
 
 /** Registers a node with checks, and instances of the service `many` with a check each. */
 function setUp(checkCount: number, instanceCount: number, service: Partial<NodeService> = {}) {
@@ -25,7 +25,7 @@ function setUp(checkCount: number, instanceCount: number, service: Partial<NodeS
   const checks = Array.from({ length: checkCount }, (_, i) => check(`c${i}`));
   // Metadata is in the results that have no checks.
   const meta = { text: "x".repeat(checkCount * 100) };
-  apply({ type: "Register", body: registration("n1", { meta, checks }) });
+  apply(register("n1", { meta, checks }));
   for (let i = 0; i < instanceCount; i++) {
     const ID = `s${i}`;
     const body = registration("n1", {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { ZERO_KV_ENTRY, type KvsOp } from "../../model/index.ts";
 import { encodeSnapshot, decodeSnapshot, ChunkCollector } from "../state/index.ts";
-import { endpointsUnderTest, kvs, registration, session } from "./testkit.ts";
+import { endpointsUnderTest, kvs, register, session } from "./testkit.ts";
 
 const sessionId = (at: number): string => `00000000-0000-0000-0000-${String(at).padStart(12, "0")}`;
 const [ANN, BOB] = [sessionId(1), sessionId(2)];
@@ -10,7 +10,7 @@ const [ANN, BOB] = [sessionId(1), sessionId(2)];
 function setUp({ sessions = 2 } = {}) {
   const endpoints = endpointsUnderTest();
   const { apply, delegate, store, platform, others } = endpoints;
-  apply({ type: "Register", body: registration("n1") });
+  apply(register("n1"));
   for (let at = 1; at <= sessions; at += 1) {
     apply(session("create", { ID: sessionId(at), Node: "n1" }));
   }

@@ -1,12 +1,9 @@
 import { expect, test } from "vitest";
-import type { Command } from "../../model/index.ts";
 import { indexRow } from "../state/index.ts";
 import { queryHandler } from "./blocking-query.ts";
 import type { HandlerContext } from "./handler.ts";
-import { endpointsUnderTest, kvs, query, registration } from "./testkit.ts";
+import { endpointsUnderTest, kvs, query, register } from "./testkit.ts";
 import { TimerBuckets } from "./timer-buckets.ts";
-
-const register = (node: string): Command => ({ type: "Register", body: registration(node) });
 
 /**
  * Returns a long query, which counts the keys under `a/` in its first and its last step, and the

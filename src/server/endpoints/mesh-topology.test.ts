@@ -18,7 +18,7 @@ import { METHODS, type RpcHandlers } from "../../rpc/methods/table.ts";
 import { encodeAny } from "../../rpc/testkit.ts";
 import { caContextOf } from "../ca/testkit.ts";
 import { configEntryCommand, systemMetadataCommand } from "../state/index.ts";
-import { endpointsUnderTest, registration } from "./testkit.ts";
+import { endpointsUnderTest, register } from "./testkit.ts";
 
 const { services, entries, calls } = JSON.parse(
   readFileSync(new URL("testdata/mesh-calls-1.16.json", import.meta.url), "utf8"),
@@ -39,7 +39,7 @@ function server(): RpcHandlers {
       ID: fields.Service ?? "",
       Proxy: { ...DEFAULT_SERVICE.Proxy, ...Proxy },
     };
-    apply({ type: "Register", body: registration("n", { service }) });
+    apply(register("n", { service }));
   }
   for (const json of entries) {
     const entry = decodeConfigEntry(JSON.stringify({ Name: "mesh", ...json }));

@@ -8,12 +8,8 @@ import { ZERO_POLICY, ZERO_PROXY, ZERO_TOKEN, type Command } from "../../model/i
 import type { Answer, MethodName } from "../../rpc/index.ts";
 import { aclUnderTest } from "../access/testkit.ts";
 import { caCommand, configEntryCommand, systemMetadataCommand } from "../state/index.ts";
-import { endpointsUnderTest, kvs, query, registration, session } from "./testkit.ts";
+import { endpointsUnderTest, kvs, query, register, session } from "./testkit.ts";
 
-const register = (...args: Parameters<typeof registration>): Command => ({
-  type: "Register",
-  body: registration(...args),
-});
 const writeEntry = (entry: object): Command =>
   configEntryCommand("upsert", decodeConfigEntry(JSON.stringify(entry)));
 

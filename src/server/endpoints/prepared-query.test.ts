@@ -3,7 +3,13 @@ import { MemoryBudget } from "../../limits/index.ts";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import { ZERO_QUERY, type NetworkCoordinate, type PreparedQuery } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
-import { endpointsUnderTest, query, registration, type EndpointsUnderTest } from "./testkit.ts";
+import {
+  endpointsUnderTest,
+  query,
+  register,
+  registration,
+  type EndpointsUnderTest,
+} from "./testkit.ts";
 
 type ServiceQuery = PreparedQuery["Service"];
 
@@ -16,15 +22,14 @@ function cluster(seed = 1): EndpointsUnderTest {
   const statuses = ["passing", "passing", "passing", "warning", "critical"];
   for (const [i, Status] of statuses.entries()) {
     const Tags = i % 2 === 0 ? ["Even"] : ["odd", "x"];
-    server.apply({
-      type: "Register",
-      body: registration(`node-${i + 1}`, {
+    server.apply(
+      register(`node-${i + 1}`, {
         address: `10.0.0.${i + 1}`,
         meta: { rack: `r${i}` },
         service: { ID: "web", Service: "web", Tags, Meta: { v: `${i % 2}` } },
         checks: [{ CheckID: "c", Status, ServiceID: "web" }],
       }),
-    });
+    );
   }
   const coordinates = [3, 1, 2].map((place, i) => at(`node-${i + 1}`, place / 100));
   server.apply({ type: "CoordinateBatchUpdate", body: coordinates });
@@ -89,7 +94,7 @@ describe("selects instances by", () => {
 test("a query for the mesh returns the terminating gateways of the service", async () => {
   const server = cluster();
   const service = { Kind: "terminating-gateway", ID: "gateway", Service: "gateway" };
-  server.apply({ type: "Register", body: registration("node-6", { service }) });
+  server.apply(register("node-6", { service }));
   const entry = { Kind: "terminating-gateway", Name: "gateway", Services: [{ Name: "web" }] };
   const Entry = decodeConfigEntry(JSON.stringify(entry));
   await server.delegate.call("ConfigEntry.Apply", { Datacenter: "", Op: "upsert", Entry });

@@ -19,7 +19,7 @@ import {
   SESSIONS,
   STATUSES,
 } from "./random-commands.testkit.ts";
-import { endpointsUnderTest, query, registration, uncachedDelegate } from "./testkit.ts";
+import { endpointsUnderTest, query, register, uncachedDelegate } from "./testkit.ts";
 
 type ReadName = {
   [M in MethodName]: Methods[M]["reply"] extends Answer<object> ? M : never;
@@ -295,7 +295,7 @@ test("returns the same response bodies as without a cache", { tags: "ci" }, asyn
 test("a stale result does not keep replaced records in memory", () => {
   const { apply, store } = endpointsUnderTest();
   const result = store.read("web", (view) => view.instances("web"));
-  apply({ type: "Register", body: registration("n", { service: { Service: "web" } }) });
+  apply(register("n", { service: { Service: "web" } }));
   expect(() => result.value).toThrow("released");
 });
 
@@ -319,7 +319,7 @@ test.each([
       Proxy,
     };
     const checks = Array.from({ length: 10_000 }, (_, at) => ({ CheckID: `c${at}` }));
-    apply({ type: "Register", body: registration("node", { service, checks }) });
+    apply(register("node", { service, checks }));
     // The cache key of a node has its spelling, and that of `Near` does not.
     const names =
       method === "Internal.NodeInfo" ? ["Node", "nOde", "noDe", "nodE"] : ["a", "b", "c", "d"];

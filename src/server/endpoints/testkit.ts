@@ -247,6 +247,11 @@ export function registration(
   };
 }
 
+/** Returns the command that applies a `registration`. */
+export function register(...args: Parameters<typeof registration>): Command {
+  return { type: "Register", body: registration(...args) };
+}
+
 export function kvs(
   Op: KvsOp,
   Key: string,

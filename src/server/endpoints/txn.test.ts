@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Node as NodeSchema, ZERO_CHECK, ZERO_KV_ENTRY, type TxnOp } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
-import { endpointsUnderTest, query, registration, session } from "./testkit.ts";
+import { endpointsUnderTest, query, register, session } from "./testkit.ts";
 
 const kv = (Verb: string, Key: string): TxnOp => ({
   KV: { Verb, DirEnt: { ...ZERO_KV_ENTRY, Key, Value: Buffer.from("x") }, HasEmptyResult: false },
@@ -59,7 +59,7 @@ test("get-or-empty returns an empty entry for a missing key, also after other op
 test("get-or-empty returns an empty entry for a key that another operation deletes by ending its session", async () => {
   const { delegate, apply, store } = endpointsUnderTest(1);
   const check = { ...ZERO_CHECK, Node: "n1", CheckID: "c", Name: "c", Status: "passing" };
-  apply({ type: "Register", body: registration("n1", { checks: [check] }) });
+  apply(register("n1", { checks: [check] }));
   const ID = "5e551011-0000-4000-8000-000000000001";
   const NodeChecks = ["c"];
   apply(session("create", { ID, Node: "n1", Behavior: "delete", NodeChecks, Checks: NodeChecks }));
@@ -81,7 +81,7 @@ test("a transaction cannot end a session and acquire its lock during the lock de
   const { delegate, apply } = endpointsUnderTest(1);
   const [holder, other] = ["1", "2"].map((digit) => `5e551011-0000-4000-8000-00000000000${digit}`);
   for (const [i, ID] of [holder, other].entries()) {
-    apply({ type: "Register", body: registration(`n${i}`) });
+    apply(register(`n${i}`));
     apply(session("create", { ID: ID ?? "", Node: `n${i}`, LockDelay: 15e9 }));
   }
   const lock = (Session = ""): TxnOp => {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import { ZERO_PROXY, type Command } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
-import { endpointsUnderTest, query, registration } from "../endpoints/testkit.ts";
+import { endpointsUnderTest, query, register } from "../endpoints/testkit.ts";
 import { maintainVirtualIps } from "./virtual-ips.ts";
 
 test("gives addresses to the registered instances once the last old server is gone", async () => {
@@ -17,7 +17,7 @@ test("gives addresses to the registered instances once the last old server is go
     { ID: "p", Service: "p", Kind: "connect-proxy", Proxy, TaggedAddresses },
     { ID: "g", Service: "g", Kind: "terminating-gateway" },
   ]) {
-    applyNow({ type: "Register", body: registration("n", { service }) });
+    applyNow(register("n", { service }));
   }
   let blocker: string | undefined = "old";
   const gates = { isOpen: () => blocker === undefined, blockerOf: () => blocker };

@@ -16,7 +16,7 @@ import {
 } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { kvs, registration, session } from "../endpoints/testkit.ts";
+import { kvs, register, registration, session } from "../endpoints/testkit.ts";
 import {
   aclCommand,
   caCommand,
@@ -38,10 +38,6 @@ const WEB = { ID: "web", Service: "web", Tags: ["v1"], Port: 80 };
 const CHECK = { CheckID: "c", ServiceID: "web", Status: "passing" } as const;
 const valueOf = (length: number) => ({ Value: new Uint8Array(length) });
 
-const register = (...given: Parameters<typeof registration>): Command => ({
-  type: "Register",
-  body: registration(...given),
-});
 const withCheck = (check: Partial<HealthCheck>, service: Partial<NodeService> | null = null) =>
   register("n1", { service, checks: [{ ...CHECK, ...check }] });
 const NO_OP: TxnOp = { KV: null, Node: null, Service: null, Check: null };

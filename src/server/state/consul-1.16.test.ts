@@ -17,7 +17,7 @@ import {
   type AnyValue,
 } from "../../encoding/msgpack/index.ts";
 import { writeAny } from "../../encoding/msgpack/msgpack-codec.ts";
-import { kvs, registration, session } from "../endpoints/testkit.ts";
+import { kvs, register, registration, session } from "../endpoints/testkit.ts";
 import { readArchive } from "../snapshot/index.ts";
 import { decodeCommand, encodeCommand } from "./log-command.ts";
 import { decodeSnapshot } from "./snapshot/snapshot-decode.ts";
@@ -119,7 +119,7 @@ describe("imported records", () => {
       type: "Register";
     };
     const { Node, PeerName = "" } = body;
-    apply(store, { type: "Register", body: registration(Node) });
+    apply(store, register(Node));
     apply(store, session("create", { ID: "s", Node }));
     const nodes = store.read("nodes", (view) => view.nodes());
     expect(apply(store, { type: "Register", body })).toBeNull();
@@ -258,7 +258,7 @@ describe("fields of later versions", () => {
 
   test("survive the generated codecs", () => {
     const codec = msgpackCodec(RegisterRequest);
-    const bytes = withLaterFields({ type: "Register", body: registration("n") }, null).subarray(1);
+    const bytes = withLaterFields(register("n"), null).subarray(1);
     const first = codec.encode(codec.decode(bytes));
     for (let count = 0; count < 2000; count += 1) codec.encode(codec.decode(bytes));
     expect(codec.encode(codec.decode(bytes))).toEqual(first);

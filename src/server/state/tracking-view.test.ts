@@ -1,14 +1,9 @@
 import { expect, test } from "vitest";
 import { CaConfiguration, zeroValue, type Command } from "../../model/index.ts";
-import { kvs, registration } from "../endpoints/testkit.ts";
+import { kvs, register } from "../endpoints/testkit.ts";
 import { caCommand } from "./mesh/ca-commands.ts";
 import type { ReadView } from "./read-view.ts";
 import { Store } from "./store.ts";
-
-const register = (...args: Parameters<typeof registration>): Command => ({
-  type: "Register",
-  body: registration(...args),
-});
 
 const CHANGES = {
   node: register("n0", { address: "10.0.0.2" }),

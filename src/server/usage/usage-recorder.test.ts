@@ -7,7 +7,7 @@ import type { PoolMember } from "../../rpc/index.ts";
 import { useOfToken, type UsingCall } from "../../rpc/top/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import { callerWith } from "../access/testkit.ts";
-import { kvs, registration } from "../endpoints/testkit.ts";
+import { kvs, register } from "../endpoints/testkit.ts";
 import { Store } from "../state/index.ts";
 import { UsageRecorder } from "./usage-recorder.ts";
 import { RESOLUTION_MS, UsageTable } from "./usage-table.ts";
@@ -66,7 +66,7 @@ function startRecorder(query: Partial<PreparedQuery> = {}, hasTokens = true) {
   const { clock } = simPlatform({ seed: 1 });
   const [store, table] = [new Store(), new UsageTable()];
   const Query = { ...ZERO_QUERY, ID: QUERY_ID, Name: "near", Service: WEB_SERVICE, ...query };
-  store.apply(1, { type: "Register", body: registration("n1", { service: { Service: "web" } }) });
+  store.apply(1, register("n1", { service: { Service: "web" } }));
   store.apply(2, kvs("set", "port"));
   store.apply(3, { type: "PreparedQuery", body: { Datacenter: "", Op: "create", Query } });
   const peek: TokenResolver["peek"] = (secret) =>

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Command } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { randomCommand } from "../endpoints/random-commands.testkit.ts";
-import { kvs, registration } from "../endpoints/testkit.ts";
+import { kvs, register } from "../endpoints/testkit.ts";
 import { decodeSnapshot, encodeSnapshot, Store, type Tables } from "../state/index.ts";
 import { firstDifference, hashOf, hashState } from "./state-hashes.ts";
 import { StateRecording } from "./state-recording.ts";
@@ -82,7 +82,7 @@ test.each(["k0000", "k0255", "k0256", "k0511", "k0512"])(
 
 test("ignores the order of metadata, but no key with an empty value", async () => {
   const withMeta = (meta: Record<string, string>): Tables =>
-    applyAll([{ type: "Register", body: registration("n", { meta }) }]).snapshot();
+    applyAll([register("n", { meta })]).snapshot();
   expect(
     await differenceOf(withMeta({ a: "", b: "1" }), withMeta({ b: "1", a: "" })),
   ).toBeUndefined();
@@ -92,7 +92,7 @@ test("ignores the order of metadata, but no key with an empty value", async () =
 test("finds a node with another index, which decides a check-and-set", async () => {
   const registeredAt = (index: number): Tables => {
     const store = new Store();
-    store.apply(index, { type: "Register", body: registration("n") });
+    store.apply(index, register("n"));
     return store.snapshot();
   };
   expect(await differenceOf(registeredAt(1), registeredAt(2))).toMatchObject({ Record: "n" });
@@ -100,7 +100,7 @@ test("finds a node with another index, which decides a check-and-set", async () 
 
 test("gives other servers the hashes of the previous release", async () => {
   const store = new Store();
-  store.apply(1, { type: "Register", body: registration("n") });
+  store.apply(1, register("n"));
   const { tables } = await hashState(store.snapshot(), scheduler);
   expect(tables.find(({ Name }) => Name === "nodes")?.Pages).toEqual(["d24c64bf2f3c7c39"]);
   // A leader compares the names and their order too.
@@ -108,7 +108,7 @@ test("gives other servers the hashes of the previous release", async () => {
 });
 
 test("compares a later table only if it has records, so that earlier releases agree", async () => {
-  const { tables } = applyAll([{ type: "Register", body: registration("n") }]);
+  const { tables } = applyAll([register("n")]);
   const namesWith = async (later: unknown): Promise<string[]> => {
     const hashed = await hashState({ ...tables, later } as Tables, scheduler);
     return hashed.tables.map(({ Name }) => Name);

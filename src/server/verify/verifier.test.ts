@@ -8,7 +8,7 @@ import type { ReplicaRequest } from "../../model/index.ts";
 import { noLogger, type Clock, type Scheduler } from "../../platform/index.ts";
 import { SimRandom } from "../../platform/sim/index.ts";
 import type { ReplicaHooks } from "../../rpc/index.ts";
-import { kvs, registration } from "../endpoints/testkit.ts";
+import { kvs, register } from "../endpoints/testkit.ts";
 import { writeArchive } from "../snapshot/index.ts";
 import { encodeSnapshot, Store } from "../state/index.ts";
 import { Verifier } from "./verifier.ts";
@@ -177,7 +177,7 @@ test.each([
 test("names no server for the indexes of a node, which not all servers report", async () => {
   const { stores, verdicts } = createCluster("rollcall rollcall consul");
   for (const [at, store] of stores.entries()) {
-    store.apply(at === 0 ? 2 : 3, { type: "Register", body: registration("n") });
+    store.apply(at === 0 ? 2 : 3, register("n"));
     store.apply(4, kvs("set", "last", {}));
   }
   expect(await verdicts()).toBe("equal equal no-majority");

@@ -13,7 +13,7 @@ import {
   type NodeService,
 } from "../../../src/model/index.ts";
 import { collectGarbage } from "../../../src/platform/testkit.ts";
-import { kvs, registration, session } from "../../../src/server/endpoints/testkit.ts";
+import { kvs, register, session } from "../../../src/server/endpoints/testkit.ts";
 import {
   aclCommand,
   configEntryCommand,
@@ -33,7 +33,7 @@ const instance = (i: number, fields: Partial<NodeService>, checkCount = 1): Comm
   const service = { ID, Service: `service-${i % 100}`, Address: `10.1.${i % 250}.1`, ...fields };
   const check = { Name: "HTTP check", ServiceID: ID, Status: "passing", Output: "200 OK" } as const;
   const checks = listOf(checkCount, (at) => ({ ...check, CheckID: `service:${ID}:${at}` }));
-  return { type: "Register", body: registration(`node-${i % 100}`, { service, checks }) };
+  return register(`node-${i % 100}`, { service, checks });
 };
 const proxy = (i: number, Config: unknown): Command => {
   const Proxy = { ...DEFAULT_SERVICE.Proxy, DestinationServiceName: "web", Config };
@@ -88,7 +88,7 @@ test.each(Object.entries(WRITES))(
       if (result.kind === "refused") throw result.error;
     };
     commit(finishMigrationCommand());
-    commit({ type: "Register", body: registration("node-0") });
+    commit(register("node-0"));
     const before = await usedBytes();
     for (let i = 0; store.sizeBytes < FILLED_BYTES; i += 1) [write(i)].flat().forEach(commit);
     const ratio = ((await usedBytes()) - before) / store.sizeBytes;

@@ -5,7 +5,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { ZERO_SESSION, type Command } from "../../../src/model/index.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { createFsm } from "../../../src/server/consensus/fsm.ts";
-import { kvs, registration, session } from "../../../src/server/endpoints/testkit.ts";
+import { kvs, register, session } from "../../../src/server/endpoints/testkit.ts";
 import {
   decodeSnapshot,
   Store,
@@ -26,10 +26,6 @@ afterEach(() => void vi.restoreAllMocks());
 
 const ID = "00000000-0000-4000-8000-000000000001";
 const WEB = { ID: "w", Service: "web", Tags: ["blue"] };
-const register = (...args: Parameters<typeof registration>): Command => ({
-  type: "Register",
-  body: registration(...args),
-});
 const DEREGISTER_WEB: Command = {
   type: "Deregister",
   body: { Datacenter: "dc1", Node: "n", ServiceID: "w", CheckID: "" },

@@ -1,7 +1,7 @@
 /** The key/value commands, one row per rule (Consul: agent/consul/state/kvs.go). */
 import { expect, test } from "vitest";
 import { runSteps } from "../../../collections/index.ts";
-import { kvs, registration, session } from "../../endpoints/testkit.ts";
+import { kvs, register, session } from "../../endpoints/testkit.ts";
 import type { Command, DirEntry } from "../../../model/index.ts";
 import { Store } from "../store.ts";
 
@@ -16,7 +16,7 @@ function storeWithSessions(): { store: Store; apply: (command: Command) => unkno
     const result = store.apply(store.lastIndex + 1, command);
     return result.kind === "done" ? result.value : result.error.message;
   };
-  apply({ type: "Register", body: registration("n") });
+  apply(register("n"));
   apply(session("create", { ID: A, Node: "n", LockDelay: 15e9 }));
   apply(session("create", { ID: B, Node: "n", Behavior: "delete" }));
   return { store, apply };

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { randomCommand } from "../../endpoints/random-commands.testkit.ts";
-import { registration } from "../../endpoints/testkit.ts";
+import { register, registration } from "../../endpoints/testkit.ts";
 import { RollcallError } from "../../../errors/index.ts";
 import {
   CONFIG_ENTRY_REQUEST,
@@ -154,7 +154,7 @@ describe("a snapshot from Consul", () => {
 
 test("a node without indexes gets the index of the snapshot's header, as in Consul", async () => {
   const store = new Store();
-  store.apply(1, { type: "Register", body: registration("n1") });
+  store.apply(1, register("n1"));
   const tables = store.snapshot();
   for (const node of tables.nodes.rows.values("")) {
     tables.nodes.put({ ...node, CreateIndex: 0, ModifyIndex: 0 });
@@ -165,7 +165,7 @@ test("a node without indexes gets the index of the snapshot's header, as in Cons
 
 test("a restore invalidates every cached result and wakes its waiters, even if the index decreases", async () => {
   const store = new Store();
-  store.apply(100, { type: "Register", body: registration("n1") });
+  store.apply(100, register("n1"));
   const result = store.read("nodes", (view) => view.nodes());
   let woken = 0;
   result.addWaiter({ wake: () => (woken += 1) });

@@ -8,10 +8,8 @@ import {
   HealthCheck,
   Node,
   ZERO_KV_ENTRY,
-  ZERO_POLICY,
   ZERO_QUERY,
   ZERO_SESSION,
-  ZERO_TOKEN,
   type Command,
   type NodeService,
   type RegisterRequest,
@@ -20,7 +18,7 @@ import {
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import type { MethodName, Methods } from "../../rpc/index.ts";
 import { kvs, query, registration, session } from "../endpoints/testkit.ts";
-import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
+import { aclUnderTest, tokenWith, type AclUnderTest } from "./testkit.ts";
 
 const [N1, N2] = ["11111111-0000-4000-8000-00000000000a", "22222222-0000-4000-8000-00000000000b"];
 const SESSION = "5e551011-0000-4000-8000-000000000001";
@@ -38,10 +36,7 @@ async function setUp(Rules: string): Promise<AclUnderTest & { readonly token: st
   acl.apply({ type: "Register", body: registration("n2", { id: N2, checks: [nodeCheck] }) });
   acl.apply(session("create", { ID: SESSION, Node: "n2" }));
   acl.apply(kvs("set", "secret"));
-  const policy = await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
-  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
-  const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
-  return { ...acl, token: SecretID };
+  return { ...acl, token: await tokenWith(acl, Rules) };
 }
 
 type Call = readonly [method: MethodName, args: object];

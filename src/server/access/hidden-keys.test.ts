@@ -6,18 +6,16 @@ import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { createAuthorizer, parsePolicy } from "../../acl/index.ts";
 import { compareKeys } from "../../encoding/go/index.ts";
-import { ZERO_KV_ENTRY, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
+import { ZERO_KV_ENTRY } from "../../model/index.ts";
 import { kvs, query } from "../endpoints/testkit.ts";
 import { OrderedMap } from "../state/testkit.ts";
-import { aclUnderTest } from "./testkit.ts";
+import { aclUnderTest, tokenWith } from "./testkit.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
 async function setUp(Rules: string, keys: readonly string[]) {
   const acl = await aclUnderTest();
-  const policy = await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
-  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
-  const { SecretID: Token } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
+  const Token = await tokenWith(acl, Rules);
   for (const key of keys) acl.apply(kvs("set", key));
   return { ...acl, Token };
 }

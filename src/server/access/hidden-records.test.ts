@@ -8,12 +8,11 @@ import {
   ZERO_KV_ENTRY,
   ZERO_POLICY,
   ZERO_SESSION,
-  ZERO_TOKEN,
   type TxnOp,
 } from "../../model/index.ts";
 import type { MethodName, QueryMeta } from "../../rpc/index.ts";
 import { kvs, query, registration } from "../endpoints/testkit.ts";
-import { aclUnderTest, type AclUnderTest } from "./testkit.ts";
+import { aclUnderTest, tokenWith, type AclUnderTest } from "./testkit.ts";
 
 async function setUp(Rules: string): Promise<AclUnderTest & { readonly token: string }> {
   const acl = await aclUnderTest();
@@ -28,10 +27,7 @@ async function setUp(Rules: string): Promise<AclUnderTest & { readonly token: st
     type: "Register",
     body: registration("vault", { meta: { rack: "r7" }, service: web }),
   });
-  const policy = await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
-  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
-  const { SecretID } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
-  return { ...acl, token: SecretID };
+  return { ...acl, token: await tokenWith(acl, Rules) };
 }
 
 const SERVICE = { ServiceName: "payroll", ServiceTags: [], NodeMetaFilters: {} };

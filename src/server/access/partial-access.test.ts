@@ -8,23 +8,15 @@ import {
   PreparedQuery,
   ZERO_CHECK,
   ZERO_KV_ENTRY,
-  ZERO_POLICY,
   ZERO_QUERY,
   ZERO_SESSION,
-  ZERO_TOKEN,
   type Command,
   type TxnOp,
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import { kvs, query, register, registration } from "../endpoints/testkit.ts";
 import { encodeCommand } from "../state/index.ts";
-import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
-
-async function tokenWith({ call }: AclUnderTest, Rules: string): Promise<string> {
-  const policy = await call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
-  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
-  return (await call("ACL.TokenSet", { ACLToken, Create: true })).SecretID;
-}
+import { aclUnderTest, MANAGEMENT_SECRET, tokenWith } from "./testkit.ts";
 
 test("a list of keys up to a separator contains the folders with a readable key", async () => {
   const acl = await aclUnderTest();

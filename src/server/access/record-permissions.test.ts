@@ -11,9 +11,7 @@ import {
   ZERO_CHECK,
   ZERO_INTENTION,
   ZERO_KV_ENTRY,
-  ZERO_POLICY,
   ZERO_QUERY,
-  ZERO_TOKEN,
   type PreparedQuery,
   type TxnOp,
   type TxnResult,
@@ -24,7 +22,7 @@ import { legacyIntentionCommand } from "../state/index.ts";
 import { requireDeregistration } from "./affected-records.ts";
 import { canReadEntry } from "./config-entry.ts";
 import { canReadIntention, requireIntentionWrite } from "./intention.ts";
-import { ACL_CONFIG, aclUnderTest } from "./testkit.ts";
+import { ACL_CONFIG, aclUnderTest, tokenWith } from "./testkit.ts";
 import { peeringAccess } from "./operator.ts";
 import { readableResults, txnAccessFaults } from "./txn.ts";
 
@@ -41,9 +39,7 @@ async function serverWithToken(permissions: string, config = ACL_CONFIG) {
       : `${resource} "${name}" { policy = "${access}" }`;
   });
   const acl = await aclUnderTest(config);
-  const Policy = { ...ZERO_POLICY, Name: "p", Rules: rules?.join("\n") ?? "" };
-  const ACLToken = { ...ZERO_TOKEN, Policies: [await acl.call("ACL.PolicySet", { Policy })] };
-  const { SecretID: Token } = await acl.call("ACL.TokenSet", { ACLToken, Create: true });
+  const Token = await tokenWith(acl, rules?.join("\n") ?? "");
   const caller: ResolvedToken = await acl.context.tokens.resolve(Token);
   const records = () => ({ view: acl.store.view(), pending: acl.context.pending });
   return { ...acl, Token, caller, records };

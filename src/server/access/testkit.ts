@@ -8,7 +8,12 @@ import {
 import { testConfig } from "../../config/testkit.ts";
 import type { AclConfig } from "../../config/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
-import { ZERO_REPLICATION_STATUS, type Command } from "../../model/index.ts";
+import {
+  ZERO_POLICY,
+  ZERO_REPLICATION_STATUS,
+  ZERO_TOKEN,
+  type Command,
+} from "../../model/index.ts";
 import { noLogger, type Platform } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { MethodName, Methods } from "../../rpc/index.ts";
@@ -170,4 +175,11 @@ export function contextAfter(...commands: readonly Command[]): AccessContext {
     scheduler: simPlatform({ seed: 1 }).scheduler,
     requiresKeyList: false,
   };
+}
+
+/** Creates a policy named "p" with these rules, and returns the secret of a new token with it. */
+export async function tokenWith(acl: AclUnderTest, Rules: string): Promise<string> {
+  const policy = await acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name: "p", Rules } });
+  const ACLToken = { ...ZERO_TOKEN, Policies: [policy] };
+  return (await acl.call("ACL.TokenSet", { ACLToken, Create: true })).SecretID;
 }

@@ -1,6 +1,7 @@
 import type { Duplex } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { afterEach, expect, test, vi } from "vitest";
+import { concat, inSlices } from "../../collections/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import type { SavedSnapshot, SnapshotOptions, Snapshots } from "../../rpc/index.ts";
@@ -13,9 +14,6 @@ interface Received {
   readonly options: SnapshotOptions[];
   readonly archives: Buffer[];
 }
-async function* slices(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  for (let at = 0; at < bytes.length; at += 1000) yield bytes.subarray(at, at + 1000);
-}
 async function startServer(
   of: Partial<Snapshots> = {},
   platform = simPlatform({ seed: 1 }),
@@ -24,14 +22,12 @@ async function startServer(
   const snapshots: Snapshots = {
     save: async (options) => {
       received.options.push(options);
-      const archive = slices(COMPRESSED);
+      const archive = inSlices(COMPRESSED, 1000);
       return { index: 357, knownLeader: true, lastContactMs: 0, archive };
     },
     restore: async (archive, options) => {
       received.options.push(options);
-      const parts: Uint8Array[] = [];
-      for await (const part of archive) parts.push(part);
-      received.archives.push(Buffer.concat(parts));
+      received.archives.push(await concat(archive));
     },
     ...of,
   };
@@ -110,7 +106,7 @@ test.each([
       accept(stream, peer);
     }),
   );
-  const archive = slices(ARCHIVE);
+  const archive = inSlices(ARCHIVE, 1000);
   const onReturn = vi.spyOn(archive, "return");
   let finishSave: () => void = () => {};
   const save = async (): Promise<SavedSnapshot> => {
@@ -176,7 +172,7 @@ test("sends an error to a client that reads only after it has sent the whole bod
 });
 
 test("does not end the response normally if the archive of another server is incomplete", async () => {
-  const archive = slices(COMPRESSED.subarray(0, 50_000));
+  const archive = inSlices(COMPRESSED.subarray(0, 50_000), 1000);
   const save = async () => ({ index: 1, knownLeader: true, lastContactMs: 0, archive });
   const { server: running } = await startServer({ save });
   const { body } = await running.send({ path: "/v1/snapshot" });

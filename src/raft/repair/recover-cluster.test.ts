@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { concat } from "../../collections/testkit.ts";
 import { noLogger, type Disk } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { encodeConfiguration, type Configuration } from "../core/configuration.ts";
@@ -49,9 +50,7 @@ class Commands implements StateMachine<number> {
 }
 
 async function textOf(slices: AsyncIterable<Uint8Array>): Promise<string> {
-  const parts: Uint8Array[] = [];
-  for await (const part of slices) parts.push(part);
-  return Buffer.concat(parts).toString();
+  return (await concat(slices)).toString();
 }
 
 function command(index: number, term: number): Entry {

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { beforeEach, describe, expect, test } from "vitest";
+import { concat } from "../../collections/testkit.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import {
@@ -37,12 +38,6 @@ async function takeSnapshot(
   return sink.commit();
 }
 
-async function contentOf(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const slices: Uint8Array[] = [];
-  for await (const slice of bytes) slices.push(slice);
-  return Buffer.concat(slices);
-}
-
 const textOf = async (path: string): Promise<string> =>
   Buffer.from((await platform.disk.read(path)) ?? []).toString();
 const state = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
@@ -59,7 +54,7 @@ describe.each([
     const expected = Buffer.concat(slices);
     expect(snapshot).toMatchObject({ ...metaOf(2, 9), sizeBytes: expected.byteLength });
     expect(store.newest).toEqual(snapshot);
-    expect(Buffer.compare(await contentOf(store.read(snapshot)), expected)).toBe(0);
+    expect(Buffer.compare(await concat(store.read(snapshot)), expected)).toBe(0);
     for await (const { byteLength } of store.read(snapshot)) {
       expect(byteLength).toBeLessThanOrEqual(SLICE_BYTES);
     }
@@ -72,12 +67,12 @@ describe.each([
     await sink.write(buffer);
     buffer.set(state("two"));
     await sink.write(buffer);
-    expect(String(await contentOf(store.read(await sink.commit())))).toBe("onetwo");
+    expect(String(await concat(store.read(await sink.commit())))).toBe("onetwo");
   });
 
   test("can be empty", async () => {
     const store = await open();
-    expect(await contentOf(store.read(await takeSnapshot(store, metaOf(1, 1))))).toHaveLength(0);
+    expect(await concat(store.read(await takeSnapshot(store, metaOf(1, 1))))).toHaveLength(0);
   });
 
   test("count once they are committed, the newest first", async () => {
@@ -114,10 +109,10 @@ describe.each([
     ]);
     await Promise.all([first.write(state("first")), second.write(state("second"))]);
     const one = await first.commit();
-    expect(String(await contentOf(store.read(one)))).toBe("first");
+    expect(String(await concat(store.read(one)))).toBe("first");
     const other = await second.commit();
     expect(other.id).not.toBe(one.id);
-    expect(String(await contentOf(store.read(other)))).toBe("second");
+    expect(String(await concat(store.read(other)))).toBe("second");
   });
 
   test("can be read to the end while newer ones replace them", async () => {
@@ -128,14 +123,14 @@ describe.each([
     for (let index = 2; index < 6; index += 1) {
       await takeSnapshot(store, metaOf(1, index), state("newer"));
     }
-    const rest = await contentOf({ [Symbol.asyncIterator]: () => slices });
+    const rest = await concat({ [Symbol.asyncIterator]: () => slices });
     expect(firstSlice.byteLength + rest.byteLength).toBe(2 * SLICE_BYTES);
   });
 
   test("that do not exist cannot be read", async () => {
     const store = await open();
     const missing = { ...metaOf(1, 1), id: "1-1-1", sizeBytes: 1 };
-    await expect(contentOf(store.read(missing))).rejects.toMatchObject({ code: "disk/failed" });
+    await expect(concat(store.read(missing))).rejects.toMatchObject({ code: "disk/failed" });
   });
 });
 
@@ -147,7 +142,7 @@ describe("snapshots on disk", () => {
     }
     const again = await openOnDisk();
     expect(again.newest).toEqual(store.newest);
-    expect(String(await contentOf(again.read(again.newest as StoredSnapshot)))).toBe("4");
+    expect(String(await concat(again.read(again.newest as StoredSnapshot)))).toBe("4");
     const names = (await platform.disk.list("/raft/snapshots"))?.map(({ name }) => name);
     expect(names?.map((name) => name.slice(0, 3))).toEqual(["1-3", "1-4"]);
   });
@@ -186,7 +181,7 @@ describe("snapshots on disk", () => {
           const expected = newest?.index === 3 ? 6 + SLICE_BYTES : 4;
           expect(newest?.sizeBytes).toBe(expected);
           const store = await openOnDisk();
-          expect(await contentOf(store.read(newest as StoredSnapshot))).toHaveLength(expected);
+          expect(await concat(store.read(newest as StoredSnapshot))).toHaveLength(expected);
           expect(names.length).toBeLessThanOrEqual(3);
           await takeSnapshot(store, metaOf(1, 4), state("later"));
           expect((await platform.disk.list("/raft/snapshots")) ?? []).toHaveLength(2);
@@ -201,7 +196,7 @@ describe("snapshots on disk", () => {
     const snapshot = await takeSnapshot(store, metaOf(1, 1), platform.random.bytes(1000));
     platform.disk.flipBit(`/raft/snapshots/${snapshot.id}/state.bin`, 500, 3);
     const corrupt = { code: "disk/failed", message: /corrupt/ };
-    await expect(contentOf(store.read(snapshot))).rejects.toMatchObject(corrupt);
+    await expect(concat(store.read(snapshot))).rejects.toMatchObject(corrupt);
   });
 
   test("with an unreadable or incomplete meta.json are ignored", async () => {
@@ -238,7 +233,7 @@ describe("snapshots on disk", () => {
     const { newest } = await openOnDisk();
     const store = await openOnDisk();
     const found = newest as StoredSnapshot;
-    expect((await contentOf(store.read(found))).toString("base64")).toBe(bytes);
+    expect((await concat(store.read(found))).toString("base64")).toBe(bytes);
 
     // Written by Rollcall, it differs only in its ID and its own checksum.
     const copy = await takeSnapshot(store, found, Buffer.from(bytes, "base64"));

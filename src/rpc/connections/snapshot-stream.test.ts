@@ -1,6 +1,7 @@
 import { Duplex, PassThrough } from "node:stream";
 import { assert, asyncProperty, uint8Array } from "fast-check";
 import { expect, test, vi } from "vitest";
+import { concat, inSlices } from "../../collections/testkit.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { noLogger, pause } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
@@ -16,15 +17,6 @@ import {
 const FUZZ_RUNS = Number(process.env["FUZZ_RUNS"] ?? 200);
 const ADDRESS = { host: "10.0.0.1", port: 8300 };
 const DEFAULT: SnapshotOptions = { datacenter: "dc1", consistency: "default", token: "" };
-
-async function concat(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const parts: Uint8Array[] = [];
-  for await (const part of bytes) parts.push(part);
-  return Buffer.concat(parts);
-}
-async function* slices(bytes: Uint8Array, size = 7): AsyncGenerator<Uint8Array, void> {
-  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
-}
 
 interface Transfer {
   readonly platform: SimPlatform;
@@ -49,7 +41,7 @@ async function startTransfer(
     save: async (options): Promise<SavedSnapshot> => {
       handle(options);
       const known = { index: 53, knownLeader: true, lastContactMs: 12, ...meta };
-      return { ...known, archive: slices(archive) };
+      return { ...known, archive: inSlices(archive, 7) };
     },
     restore: async (given, options) => {
       handle(options);
@@ -90,7 +82,7 @@ test("closes the connection of an archive that was never read, after `return`", 
 
 test("frees the archive if the client has disconnected", async () => {
   const { clock, network } = simPlatform({ seed: 1 });
-  const archive = slices(Buffer.alloc(300_000));
+  const archive = inSlices(Buffer.alloc(300_000), 7);
   const returned = vi.spyOn(archive, "return");
   let serving: Promise<void> | undefined;
   await network.listen(ADDRESS, (stream) => {
@@ -115,7 +107,7 @@ test("restores an archive up to the end of the stream", async () => {
   const { platform, connect, restored } = await startTransfer(archive);
   const stream = await platform.clock.until(connect());
   await platform.clock.until(
-    requestRestore(stream, DEFAULT, slices(archive, 1000), platform.clock),
+    requestRestore(stream, DEFAULT, inSlices(archive, 1000), platform.clock),
   );
   expect(restored.map((bytes) => bytes.equals(archive))).toEqual([true]);
 });
@@ -129,7 +121,7 @@ test("throws the error of the server", async () => {
   const outcome = requestRestore(
     stream,
     DEFAULT,
-    slices(Buffer.alloc(100_000)),
+    inSlices(Buffer.alloc(100_000), 7),
     platform.clock,
   ).catch(String);
   expect(await platform.clock.until(outcome)).toContain("stale not allowed for restore");
@@ -236,7 +228,7 @@ test.each([
   const stream = new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
   stream.once("finish", () => interrupt(stream));
   await expect(
-    requestRestore(stream, DEFAULT, slices(Buffer.alloc(100)), simPlatform({ seed: 1 }).clock),
+    requestRestore(stream, DEFAULT, inSlices(Buffer.alloc(100), 7), simPlatform({ seed: 1 }).clock),
   ).rejects.toMatchObject({
     status: 500,
     message: expect.stringContaining("may have taken effect") as string,
@@ -249,7 +241,7 @@ test.each([
 ])("%s", async (_, refusal, count) => {
   const { platform, connect, restored } = await startTransfer(new Uint8Array(), refusal);
   const { clock } = platform;
-  const open = vi.fn(() => slices(Buffer.from("archive")));
+  const open = vi.fn(() => inSlices(Buffer.from("archive"), 7));
   const wait = () => new Promise<void>((resolve) => clock.after(1000, resolve));
   const stream = await clock.until(connect());
   const archive = { [Symbol.asyncIterator]: open };

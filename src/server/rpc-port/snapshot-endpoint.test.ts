@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
+import { concat, inSlices } from "../../collections/testkit.ts";
 import { testConfig } from "../../config/testkit.ts";
 import { messageOf } from "../../errors/index.ts";
 import { kvs, query } from "../endpoints/testkit.ts";
@@ -21,14 +22,6 @@ const HERE = { datacenter: "", consistency: "default", token: "" } as const;
 /** Index of the snapshot in `backup.snap`. */
 const BACKUP_INDEX = 51;
 
-async function concat(bytes: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const parts: Uint8Array[] = [];
-  for await (const part of bytes) parts.push(part);
-  return Buffer.concat(parts);
-}
-async function* slices(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  for (let at = 0; at < bytes.length; at += 1000) yield bytes.subarray(at, at + 1000);
-}
 async function start(platform: SimPlatform, devMode: boolean): Promise<Server> {
   const server = await startBareServer({
     platform,
@@ -77,7 +70,7 @@ describe.each([
   const save = async (): Promise<Buffer> =>
     until(server.snapshots.save(HERE).then(({ archive }) => concat(archive)));
   const restore = (archive: Uint8Array): Promise<void> =>
-    until(server.snapshots.restore(slices(archive), HERE));
+    until(server.snapshots.restore(inSlices(archive, 1000), HERE));
 
   beforeEach(async () => {
     platform = simPlatform({ seed: 1 });
@@ -209,7 +202,7 @@ describe.each([
       "No path to datacenter",
     );
     const stale = { ...HERE, consistency: "stale" } as const;
-    const restoring = server.snapshots.restore(slices(BACKUP), stale);
+    const restoring = server.snapshots.restore(inSlices(BACKUP, 1000), stale);
     await expect(until(restoring)).rejects.toThrow("stale not allowed for restore");
   });
 });
@@ -217,7 +210,7 @@ describe.each([
 test("a restored state survives a restart and leaves no temporary files", async () => {
   const platform = simPlatform({ seed: 1 });
   const server = await start(platform, false);
-  await platform.clock.until(server.snapshots.restore(slices(BACKUP), HERE));
+  await platform.clock.until(server.snapshots.restore(inSlices(BACKUP, 1000), HERE));
   await platform.clock.until(put(server, "after", "1"));
   await platform.clock.until(dispose(server));
   const again = await start(platform, false);
@@ -252,7 +245,7 @@ describe("a small archive of a large state", () => {
       return file;
     };
     disk.freeBytes = () => Promise.resolve(freeBytes);
-    const restoring = server.snapshots.restore(slices(await archive()), HERE);
+    const restoring = server.snapshots.restore(inSlices(await archive(), 1000), HERE);
     const settled = restoring.catch((failure: Error) => failure.message);
     const error = await untilSettled(platform, settled);
     await platform.clock.until(dispose(server));

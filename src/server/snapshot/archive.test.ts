@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { concat } from "../../collections/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { SnapshotMetaJson } from "../../raft/wire/index.ts";
 import { readArchive, writeArchive } from "./archive.ts";
@@ -38,10 +39,8 @@ async function read(archive: Uint8Array): Promise<{ meta: SnapshotMetaJson; stat
   return { meta, state: Buffer.concat(parts) };
 }
 
-async function archiveOf(meta: SnapshotMetaJson, state: Uint8Array, nowMs = 0): Promise<Buffer> {
-  const parts: Uint8Array[] = [];
-  for await (const part of writeArchive({ meta, state: [state], nowMs })) parts.push(part);
-  return Buffer.concat(parts);
+function archiveOf(meta: SnapshotMetaJson, state: Uint8Array, nowMs = 0): Promise<Buffer> {
+  return concat(writeArchive({ meta, state: [state], nowMs }));
 }
 
 const errorOf = async (archive: Uint8Array): Promise<string> =>

@@ -5,6 +5,7 @@
  * @module-tag ci
  */
 import { expect, test } from "vitest";
+import { inSlices } from "../../../src/collections/testkit.ts";
 import { SimRandom } from "../../../src/platform/sim/index.ts";
 import { Cluster } from "./cluster.ts";
 import type { SimServer } from "./cluster-server.ts";
@@ -22,9 +23,6 @@ function backup(): Uint8Array {
 }
 function command(key: string, value: string): Uint8Array {
   return encodeCommand({ id: `${key} ${value}`, key, call: { kind: "set", value } });
-}
-async function* inSlices(bytes: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  for (let at = 0; at < bytes.length; at += 16) yield bytes.subarray(at, at + 16);
 }
 
 async function startWithWrites(seed: number): Promise<{ cluster: Cluster; leader: SimServer }> {
@@ -63,7 +61,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => [seed]))(
       installed += 1;
       leader.install(backup());
     };
-    const restored = raft.restore(inSlices(backup()), 40, seed % 2 === 0 ? install : undefined);
+    const restored = raft.restore(inSlices(backup(), 16), 40, seed % 2 === 0 ? install : undefined);
     await cluster.clock.until(restored);
     expect(["snapshot restored while committing log", true]).toContain(await pending);
     await cluster.clock.until(raft.apply(command("later", "after")));
@@ -84,7 +82,7 @@ test("a restored snapshot survives a restart of all servers", async () => {
   const { cluster, leader } = await startWithWrites(99);
   const raft = leader.raft;
   if (raft === undefined) throw new Error("no leader");
-  await cluster.clock.until(raft.restore(inSlices(backup()), 40));
+  await cluster.clock.until(raft.restore(inSlices(backup(), 16), 40));
   for (const server of cluster.servers) server.crash();
   for (const server of cluster.servers) await cluster.clock.until(cluster.restart(server));
   await cluster.clock.run(20_000);

@@ -2,6 +2,7 @@
  * One server of a simulated Raft cluster: the real core, drivers, write-ahead log, snapshot store
  * and transport on a simulated host.
  */
+import { concat } from "../../../src/collections/testkit.ts";
 import { RollcallError } from "../../../src/errors/index.ts";
 import { DisposableScope, noLogger, type Disk, type Logger } from "../../../src/platform/index.ts";
 import {
@@ -346,7 +347,7 @@ export class SimServer {
     };
     const { install } = this;
     const decode = async (slices: AsyncIterable<Uint8Array>): Promise<() => void> => {
-      const snapshot = await joined(slices);
+      const snapshot = await concat(slices);
       return () => install(snapshot);
     };
     return {
@@ -369,7 +370,7 @@ export class SimServer {
         if (!lifetime.isOver) this.stateIndex = 0;
         registers.restore(new Uint8Array(0));
       },
-      restore: async (slices) => install(await joined(slices)),
+      restore: async (slices) => install(await concat(slices)),
       ...(decodesSnapshots && { decode }),
     };
   }
@@ -410,12 +411,6 @@ const SLICE_BYTES = 64;
 
 function* sliced(bytes: Uint8Array): Generator<Uint8Array, void> {
   for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
-}
-
-async function joined(slices: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const parts: Uint8Array[] = [];
-  for await (const slice of slices) parts.push(slice);
-  return Buffer.concat(parts);
 }
 
 function addressOf(address: string): { readonly host: string; readonly port: number } {

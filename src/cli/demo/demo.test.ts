@@ -215,11 +215,12 @@ describe("a running demo", { tags: "ci" }, () => {
 
   test("fails its tour if a result does not occur", async () => {
     const demo = startDemo(["-tour"]);
-    await demo.waitFor("Crashing products-2");
-    await demo.command("maint -enable -service=products-1");
+    // Local ports take a moment to follow a change, so the affected step must be seconds away.
+    await demo.waitFor("writes work again");
+    await demo.command("query delete payments");
 
     expect(await demo.end()).toBe(1);
-    expect(demo.output.stderr).toContain("Timed out while waiting until an order uses products-1");
+    expect(demo.output.stderr).toContain("Timed out while waiting until an order is paid in dc2");
   });
 
   test("prints plain text with its own ports, and ends when an agent leaves", async () => {

@@ -7,7 +7,7 @@ const PRINT = 'printf "%s\\n" "$CONSUL_CACERT" "$CONSUL_CLIENT_CERT" "$CONSUL_CL
 const pathsIn = (directory: string): string =>
   ["ca", "certificate", "key"].map((name) => `${directory}/operator/${name}.pem\n`).join("");
 
-test.for(["sh", "bash", "zsh", "busybox ash"])(
+test.for(["sh", "bash --norc", "zsh", "busybox ash"])(
   "works from any location in %s",
   async (shell, { skip }) => {
     const [program = "", ...args] = shell.split(" ");

@@ -26,6 +26,8 @@ const CACHE_SHARES = {
    * shares, because servers rarely fill the pools `mesh` and `local`.
    */
   usage: 0.04,
+  /** The share of the deleted tokens that the record names. It is added as `usage` is. */
+  deletedTokens: 0.005,
   /**
    * The share of the instances that an agent receives from feeds. A client agent has them in place
    * of `results`. On a server they are those of other datacenters, and are added as `usage` is.

@@ -14,8 +14,10 @@ import {
   type Tables,
 } from "../state/index.ts";
 
-/** Beyond this total length of the tokens as JSON, the least recently read ones are dropped. */
-const CHARS_MAX = 1_000_000;
+/** The size of the cache on a large machine, which is enough for over 2,000 tokens. */
+const BYTES_MAX = 3_000_000;
+/** An estimate of a token's memory for each character of its JSON. */
+const BYTES_PER_CHAR = 3;
 
 const decodeToken = recordDecoder(AclToken);
 
@@ -28,9 +30,11 @@ export interface DeletedToken {
 export class DeletedTokens implements PreparingObserver {
   readonly #store: Store;
   readonly #datacenter: string;
-  readonly #byAccessor = new SizedCache<AclToken>(CHARS_MAX);
+  readonly #byAccessor: SizedCache<AclToken>;
 
-  constructor(store: Store, datacenter: string) {
+  /** @param shareBytes beyond this size, the least recently read tokens are dropped */
+  constructor(store: Store, datacenter: string, shareBytes: number) {
+    this.#byAccessor = new SizedCache(Math.min(shareBytes, BYTES_MAX));
     this.#store = store;
     this.#datacenter = datacenter;
   }
@@ -40,7 +44,7 @@ export class DeletedTokens implements PreparingObserver {
     yield* forEachInSteps(changes, ({ table, previous, next }) => {
       if (table !== tables.aclTokens || previous === undefined || next !== undefined) return;
       const token = { ...decodeToken(previous as OpaqueRecord), SecretID: "" };
-      deleted.push({ token, size: JSON.stringify(token).length });
+      deleted.push({ token, size: BYTES_PER_CHAR * JSON.stringify(token).length });
     });
 
     return () => {

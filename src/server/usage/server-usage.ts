@@ -114,7 +114,11 @@ export class ServerUsage implements AsyncDisposable {
     this.#options = options;
     this.#table = new UsageTable(memory.cache("usage"));
     const { datacenter, nodeName } = config;
-    this.deletedTokens = new DeletedTokens(options.store, options.config.datacenter);
+    this.deletedTokens = new DeletedTokens(
+      options.store,
+      config.datacenter,
+      memory.cache("deletedTokens"),
+    );
     this.recorder = new UsageRecorder({
       ...options,
       clock,

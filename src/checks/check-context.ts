@@ -16,6 +16,8 @@ export interface CheckContext {
   readonly definition: CheckDefinition;
   /** The rest of the TTL of a check whose status was restored after a restart. */
   readonly ttlLeftMs?: number | undefined;
+  /** Called after a TTL check has reported its expiry. */
+  readonly onTtlExpiry?: () => void;
   /**
    * Whether the check was healthy before the restart of the agent. Its service may have failed
    * since, so the first run starts within a second, and there is no start period.

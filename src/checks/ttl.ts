@@ -43,6 +43,7 @@ export function startTtl(context: CheckContext): RunningCheck {
   function expire(): void {
     logger.warn("Check missed TTL, is now critical", { check: checkId });
     report({ status: "critical", output: expiredOutput(lastOutput) });
+    context.onTtlExpiry?.();
   }
 
   function setTtl({ status, output }: CheckResult): void {

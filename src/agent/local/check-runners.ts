@@ -41,6 +41,8 @@ export interface CheckRunnersOptions extends RegistrationContext {
   readonly onStatusChange: () => void;
   /** Called when only the output changed: the update can wait. */
   readonly onOutputChange: (checkId: string) => void;
+  /** Called when a TTL check has become critical because it got no update. */
+  readonly onTtlExpiry: (checkId: string) => void;
   /** Called when a check has been critical for longer than `deregister_critical_service_after`. */
   readonly onOverdue: (serviceId: string, checkId: string) => void;
 }
@@ -90,6 +92,7 @@ export class CheckRunners implements Disposable {
       checkId: CheckID,
       definition,
       ttlLeftMs,
+      onTtlExpiry: () => this.#options.onTtlExpiry(CheckID),
       isUnconfirmed: this.#unconfirmed.has(CheckID),
       timetable: this.#timetable,
       group: check.ServiceName.toLowerCase(),

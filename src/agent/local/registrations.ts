@@ -81,6 +81,11 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     exposedAt: (id) => exposedChecks.addressOf(id),
     onStatusChange: () => void antiEntropy.syncChanges(),
     onOutputChange: (id) => antiEntropy.outputChanged(id),
+    // A configured check has no saved state before its first update. Without one, it would get its
+    // initial status again at the next start.
+    onTtlExpiry: (id) => {
+      if (state.checks.get(id)?.origin === "config") void options.store.saveTtlState(id, 0);
+    },
     onOverdue: (service, check) => {
       logger.info("Check has been critical for too long; deregistering its service", {
         check,

@@ -105,6 +105,25 @@ test.each(["the API", "a configuration file"])(
   },
 );
 
+test("a configured check that expired before its first update stays critical after restarts", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const checks = [check({ Name: "c", TTL: 10 * SECOND, Status: "passing" })];
+  const statusAtStart = async (runMs: number) => {
+    const agent = await startRegistrations(machine, { configured: { services: [], checks } });
+    const status = agent.state.checks.get("c")?.check.Status;
+    // The machine has the clock of the files, and the agent that of the checks.
+    await machine.clock.run(runMs);
+    await agent.platform.clock.run(runMs);
+    await agent.stop();
+    return status;
+  };
+
+  expect(await statusAtStart(9000)).toBe("passing");
+  expect(await statusAtStart(11_000), "before the first expiry").toBe("passing");
+  expect(await statusAtStart(1000)).toBe("critical");
+  expect(await statusAtStart(1000)).toBe("critical");
+});
+
 /** Returns an agent that could not write the failure of its `failed` check to the catalog. */
 async function agentAfterOutage() {
   const agent = localAgentUnderTest();

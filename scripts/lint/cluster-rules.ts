@@ -5,8 +5,8 @@
 
 /** Matches the modules that export `startAgent` or the class `SimAgent`. */
 const AGENT_MODULE = /(^\.+|\/agent)\/(agent|index)\.[jt]s$|\/agent\.testkit\.[jt]s$/;
-/** Matches a flag or an HCL setting that joins other agents. */
-const JOIN = /(^|\s)-(retry-)?join(-wan)?=|\b(retry|start)_join(_wan)?"? *[=:]/;
+/** Matches a flag or an HCL setting that joins other agents. The value may be the next word. */
+const JOIN = /(^|\s)--?(retry-)?join(-wan)?([= ]|$)|\b(retry|start)_join(_wan)?"? *[=:]/;
 
 interface RuleContext {
   report(problem: { message: string; node: object }): void;

@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
+import type { MetricsSummary } from "@rollcall/client";
 import { expect, test } from "vitest";
 import { runSteps } from "../../collections/index.ts";
 import { testConfig } from "../../config/testkit.ts";
@@ -14,7 +15,7 @@ import { Metrics } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { decodeCommand, Store } from "../state/index.ts";
 import { recordedCommands } from "../state/testkit.ts";
-import { startCluster } from "../../embed/testing/index.ts";
+import { startWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 import type { RaftStorage } from "../consensus/raft-storage.ts";
 import { ServerMetrics, timeCommands } from "./server-metrics.ts";
 import { startBareServer } from "../testkit.ts";
@@ -124,17 +125,17 @@ test("measures the last restore, and the age of the first entry that the log sti
 });
 
 test("measures Raft requests between servers", async () => {
-  const settings = { raft_snapshot_threshold: 20, raft_snapshot_interval: "1s" };
-  await using cluster = await startCluster({ settings: { ...settings, raft_trailing_logs: 5 } });
-  using _distance = cluster.degrade({ latency: { kind: "fixed", ms: 5 } });
-  const leader = await cluster.leader();
-  const [restarted = ""] = cluster.nodes.filter((name) => name !== leader);
-  const members = await cluster.client(leader).agent.members();
-  const id = members.find(({ Name }) => Name === restarted)?.Tags?.["id"];
+  const hcl = 'raft_snapshot_threshold = 20, raft_snapshot_interval = "1s", raft_trailing_logs = 5';
+  await using world = await startWorld("s1 s2 s3", { hcl });
+  using _distance = world.links.everywhere({ latency: { kind: "fixed", ms: 5 } });
+  const leader = await world.leader();
+  const restarted = world.servers.find((server) => server !== leader)!;
+  const id = restarted.nodeId;
+  const metricsOf = (server: SimAgent) => server.json<MetricsSummary>("GET /v1/agent/metrics");
   const sums = new Map<string, number>();
   const gather = async (): Promise<void> => {
-    for (const node of cluster.nodes) {
-      const { Samples, Counters } = await cluster.client(node).agent.metrics();
+    for (const server of world.servers) {
+      const { Samples, Counters } = await metricsOf(server);
       for (const { Name, Labels, Sum } of [...(Samples ?? []), ...(Counters ?? [])]) {
         const peer = Labels?.["peer_id"];
         const key = peer === undefined ? Name : `${Name} of ${peer}`;
@@ -145,12 +146,12 @@ test("measures Raft requests between servers", async () => {
   await gather();
 
   // More entries than the log retains, so that the restarted server needs a snapshot.
-  cluster.kill(restarted);
-  for (let at = 0; at < 50; at += 1) await cluster.client(leader).kv.put("a", String(at));
-  await cluster.advance("5s");
-  await cluster.start(restarted);
+  restarted.crash();
+  for (let at = 0; at < 50; at += 1) await leader.json("PUT /v1/kv/a", String(at));
+  await world.clock.run(5000);
+  await world.clock.until(restarted.startOrThrow());
   for (let interval = 0; interval < 3; interval += 1) {
-    await cluster.advance("10s");
+    await world.clock.run(10_000);
     await gather();
   }
   for (const what of ["heartbeat", "appendEntries.rpc", "appendEntries.logs", "installSnapshot"]) {
@@ -158,14 +159,12 @@ test("measures Raft requests between servers", async () => {
     expect(sums.get(`consul.raft.replication.${what} of ${id}`), what).toBeGreaterThan(0);
   }
   expect(sums.get("consul.raft.state.candidate")).toBeGreaterThan(0);
-  const gaugeOf = async (node: string, name: string) =>
-    (await cluster.client(node).agent.metrics()).Gauges?.find(
-      ({ Name }) => Name === `consul.${name}`,
-    )?.Value;
+  const gaugeOf = async (server: SimAgent, name: string) =>
+    (await metricsOf(server)).Gauges?.find(({ Name }) => Name === `consul.${name}`)?.Value;
   expect(await gaugeOf(leader, "raft.leader.oldestLogAge")).toBeGreaterThanOrEqual(35_000);
   expect(await gaugeOf(restarted, "autopilot.healthy")).toBe(1);
-  for (const node of cluster.nodes) if (node !== restarted) cluster.kill(node);
-  await cluster.advance("30s");
+  for (const server of world.servers) if (server !== restarted) server.crash();
+  await world.clock.run(30_000);
   expect(await gaugeOf(restarted, "autopilot.healthy")).toBe(0);
   // Their duration is 0 in a simulation.
   expect([...sums.keys()]).toEqual(

@@ -12,8 +12,9 @@ import {
   nextAddress,
   PROGRAMS,
   run,
-  startDevAgent,
+  startCluster,
   type AgentProcess,
+  type ClusterOptions,
   type Implementation,
 } from "../../harness/index.ts";
 import { waitForMesh, waitForPeeringCertificate } from "../mesh-agent.ts";
@@ -84,21 +85,23 @@ export class MeshGroup implements AsyncDisposable {
 
   static async start(implementation: Implementation, group: number): Promise<MeshGroup> {
     const random = new Choices(`group ${group}`);
-    const start = async (name: string, ...flags: readonly string[]): Promise<AgentProcess> => {
-      const all = [`-datacenter=${name}`, "-log-level=err", ...flags];
-      const agent = await startDevAgent({
-        implementation,
+    const start = async (name: string, options: ClusterOptions, address = nextAddress()) => {
+      // Consul needs less processor time then.
+      const env = { GOGC: "400", GOMAXPROCS: "1" };
+      const servers = [{ implementation, name, address, env, flags: ["-log-level=err"] }];
+      const agent = (await startCluster({ servers, dc: name, isDev: true, ...options })).agent(
         name,
-        address: nextAddress(),
-        flags: all,
-        // Consul needs less processor time then.
-        env: { GOGC: "400", GOMAXPROCS: "1" },
-      });
+      );
       await waitForMesh(agent);
       return agent;
     };
     const policy = `-hcl=acl { default_policy = "${allowsByDefault(group) ? "allow" : "deny"}" }`;
-    const agents = await Promise.all([start("dc1", policy), start("dc2"), start(PEER)]);
+    const secondAddress = nextAddress();
+    const agents = await Promise.all([
+      start("dc1", { flags: [policy], joinWan: [secondAddress] }),
+      start("dc2", {}, secondAddress),
+      start(PEER, {}),
+    ]);
     const [local, second, peer] = agents;
     for (const node of randomCatalog(random, "dc2")) {
       await send(second, "PUT catalog/register", node);
@@ -106,7 +109,6 @@ export class MeshGroup implements AsyncDisposable {
     for (const node of randomCatalog(random, "peer")) {
       await send(peer, "PUT catalog/register", node);
     }
-    await send(local, `PUT agent/join/${second.address}?wan=1`);
     for (const Name of HTTP_SERVICES) {
       const Protocol = random.oneOf("http", "http", "grpc");
       await send(peer, "PUT config", { Kind: "service-defaults", Name, Protocol });

@@ -17,6 +17,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { BackupStatus } from "../../../src/model/index.ts";
 import { eventually, ROLLCALL, type Program } from "../harness/index.ts";
+import { parseLayout, Starter, type Place } from "../harness/starter.ts";
 import { Box } from "./box.ts";
 
 const VALUE_BYTES = 100_000;
@@ -28,26 +29,30 @@ const CGROUPS = "cd /sys/fs/cgroup; [ ! -d memory ] || cd memory";
  * reaches from outside.
  */
 class LimitedAgent {
+  readonly name: string;
+  readonly address: string;
   readonly #box: Box;
-  readonly #name: string;
+  readonly #settings: object;
   #program: Program | undefined;
 
-  constructor(box: Box, name: string) {
+  constructor(box: Box, { name, address, settings }: Place) {
+    this.name = name;
+    this.address = address;
     this.#box = box;
-    this.#name = name;
+    this.#settings = settings;
   }
 
   get #socket(): string {
-    return join(this.#box.home, `${this.#name}.sock`);
+    return join(this.#box.home, `${this.name}.sock`);
   }
 
   /** A line of bash that moves its shell into the cgroup. */
   get #enter(): string {
-    return `${CGROUPS}; echo $$ >${this.#name}/cgroup.procs; cd`;
+    return `${CGROUPS}; echo $$ >${this.name}/cgroup.procs; cd`;
   }
 
-  async start(mebibytes: number, address: string, settings: object): Promise<this> {
-    const name = this.#name;
+  async start(mebibytes: number, settings: object): Promise<this> {
+    const { name, address } = this;
     await this.#box.output(`${CGROUPS}; mkdir ${name}; cd ${name}
       for file in memory.max memory.limit_in_bytes memory.memsw.limit_in_bytes; do
         [ ! -e $file ] || echo ${mebibytes}M >$file
@@ -58,12 +63,16 @@ class LimitedAgent {
     const file = `${name}.json`;
     writeFileSync(
       join(this.#box.home, file),
-      JSON.stringify({ ...config, addresses, ...settings }),
+      JSON.stringify({ ...config, addresses, ...this.#settings, ...settings }),
     );
     const script = `${this.#enter}; echo $$ >${name}.pid; exec ${ROLLCALL} agent -config-file=${file}`;
     this.#program = this.#box.startProgram(["bash", "-ec", script]);
     await eventually(`${name} answers`, () => this.send("GET", "catalog/nodes"), isOk);
     return this;
+  }
+
+  kill(signal: NodeJS.Signals): Promise<string> {
+    return this.#box.output(`kill -s ${signal} $(<${this.name}.pid)`);
   }
 
   async send(method: string, path: string, body?: Uint8Array) {
@@ -88,13 +97,36 @@ class LimitedAgent {
    * peak since the last call.
    */
   async expectUnharmed(step: string): Promise<void> {
-    const name = this.#name;
+    const name = this.name;
     const kills = `${CGROUPS}; cd ${name}; grep -hs '^oom_kill ' memory.events memory.oom_control || true`;
     expect(await this.#box.output(kills), `${name}: ${step}`).toBe("oom_kill 0");
     expect(this.#program?.output.match(/.*Memory is nearly full.*/)?.[0]).toBeUndefined();
     const peak = await this.#box.output(`cd /proc/$(<${name}.pid)
       awk '/VmHWM/ { print int($2 / 1024) }' status; echo 5 >clear_refs`);
     console.log(`${name}, ${step}: at most ${peak} MiB resident, including the program's file`);
+  }
+}
+
+/** Agents with the same memory limit, at 127.0.0.`firstHost` and the following addresses. */
+class LimitedCluster extends Starter<LimitedAgent> {
+  readonly #options: { box: Box; mebibytes: number; firstHost: number };
+
+  constructor(box: Box, mebibytes: number, firstHost: number) {
+    super();
+    this.#options = { box, mebibytes, firstHost };
+  }
+
+  /** Starts one agent. The first server leads, and later agents join it. */
+  start(name: string, settings: object = {}): Promise<LimitedAgent> {
+    const { mebibytes, firstHost } = this.#options;
+    const addressOf = (number: number) => `127.0.0.${firstHost + number - 1}`;
+    const bootstrapCount = this.servers.length === 0 ? 1 : 0;
+    this.add(parseLayout(`${name}-${mebibytes}`), { addressOf, bootstrapCount });
+    return this.agent(`${name}-${mebibytes}`).start(mebibytes, settings);
+  }
+
+  protected create(place: Place): LimitedAgent {
+    return new LimitedAgent(this.#options.box, place);
   }
 }
 
@@ -137,10 +169,9 @@ test.for([256, 1024])(
   { timeout: 18 * MINUTE_MS },
   async (mebibytes) => {
     await using box = await Box.start();
-    const start = (name: string, host: number, settings: object) =>
-      new LimitedAgent(box, `${name}-${mebibytes}`).start(mebibytes, `127.0.0.${host}`, settings);
+    const original = new LimitedCluster(box, mebibytes, 1);
     const backup = { path: join(box.home, "backups"), interval: "1m", retain: 2 };
-    const source = await start("source", 1, { server: true, bootstrap: true, backup });
+    const source = await original.start("source", { backup });
     const write = () => source.send("PUT", "kv/probe", randomBytes(8));
     await write();
     const digests = await fill(source);
@@ -167,14 +198,15 @@ test.for([256, 1024])(
 
     const verified = await whileAnswering(write, source.run("rollcall backup verify -from=kept"));
     expect(verified).toContain(`${digests.length + 1} keys`);
-    const client = await start("client", 2, { retry_join: ["127.0.0.1"] });
+    const client = await original.start("client");
     const saving = client.run("rollcall snapshot save a.snap; rollcall snapshot inspect a.snap");
     expect(await whileAnswering(write, saving)).toMatch(RegExp(`KVS +${digests.length + 1} `));
     for (const agent of [source, client]) await agent.expectUnharmed("verify and save");
-    await box.output(`kill -KILL $(cat {source,client}-*.pid)`);
+    await original[Symbol.asyncDispose]();
 
-    const leader = await start("leader", 3, { server: true, bootstrap: true });
-    const follower = await start("follower", 4, { server: true, retry_join: ["127.0.0.3"] });
+    const restored = new LimitedCluster(box, mebibytes, 3);
+    const leader = await restored.start("leader");
+    const follower = await restored.start("follower");
     const restore = async (step: string, work: Promise<unknown>): Promise<void> => {
       await whileAnswering(() => leader.send("GET", "catalog/nodes?stale"), work);
       const marker = randomBytes(8);

@@ -23,6 +23,9 @@ const SIZE_CHECK_DAYS = 5;
 const JOB_HOURS = 10;
 /** The history is kept for a week, and deleted in files that each cover a sixteenth of that. */
 const HISTORY_HOURS = [168, 186] as const;
+const MEMBER_STATUS = { alive: 1, left: 3, failed: 4 } as const;
+
+type Member = Readonly<{ Name: string; Status: number }>;
 
 /** Something that must disappear by itself. */
 interface Expiring {
@@ -108,21 +111,30 @@ class DailyRun {
       cluster.addClient("crashed"),
       cluster.addClient("left"),
     ]);
+    // An agent ignores the departure of a member that it has never seen alive.
+    await this.#waitForStatuses({ crashed: "alive", left: "alive" });
     await crashed.kill("SIGKILL");
     await left.kill("SIGINT");
     // The lifetimes start when an agent notices the change, which a step must not overtake.
-    for (const agent of [cluster.client, ...cluster.servers]) {
-      await eventually(
-        `${agent.name} has noticed both`,
-        async () => (await agent.request("/v1/agent/members")).body,
-        (body) => body.includes('"Status":3') && body.includes('"Status":4'),
-      );
-    }
+    await this.#waitForStatuses({ crashed: "failed", left: "left" });
 
     this.#expectExpiry("the member that left", [24, 30], this.#finds("/v1/agent/members", "left"));
     this.#expectExpiry("the failed member", [72, 78], this.#finds("/v1/agent/members", "crashed"));
     // The step causes an election, and a new leader waits a minute before it removes such a node.
     this.#expectExpiry("the failed node", [72, 78], this.#finds("/v1/catalog/nodes", "crashed"));
+  }
+
+  /** Waits until each agent that keeps running has these statuses for these members. */
+  async #waitForStatuses(statuses: Record<string, keyof typeof MEMBER_STATUS>): Promise<void> {
+    for (const agent of [this.#cluster.client, ...this.#cluster.servers]) {
+      for (const [name, status] of Object.entries(statuses)) {
+        await eventually(
+          `${agent.name} lists ${name} as ${status}`,
+          async () => JSON.parse((await agent.request("/v1/agent/members")).body) as Member[],
+          (members) => members.find(({ Name }) => Name === name)?.Status === MEMBER_STATUS[status],
+        );
+      }
+    }
   }
 
   async #rotateRoot(): Promise<void> {

@@ -73,7 +73,8 @@ export class AppRun {
   get status(): AppStatus {
     if (this.end !== undefined) {
       const isFinished = this.hasSucceeded && this.failingMs < RELAPSE_MS;
-      return { state: "ended", reason: `the app ${this.end.text}`, isFinished };
+      const isWorker = this.#options.service.Port === 0;
+      return { state: "ended", reason: `the app ${this.end.text}`, isFinished, isWorker };
     }
 
     const { health, reason, hasPassed, ageMs, failingMs } = this;

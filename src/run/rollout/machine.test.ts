@@ -15,7 +15,12 @@ const PEER: Peer = {
   trying: undefined,
   result: undefined,
 };
-const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false };
+const ENDED: AppStatus = {
+  state: "ended",
+  reason: "it exited",
+  isFinished: false,
+  isWorker: false,
+};
 
 /** Settings whose version is their name. */
 const settings = (version: string) => ({ ...settingsOf([]), version });

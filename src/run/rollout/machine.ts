@@ -196,8 +196,9 @@ export class RolloutMachine {
   }
 
   #watch(app: PresentApp, read: CatalogRead): void {
-    // Some workers exit after a number of jobs, and may never run for a whole probation.
-    if (isFinished(app) && this.progress.trial !== undefined) {
+    // Some workers exit after a number of jobs, and may never run for a whole probation. An app
+    // with a port must keep running, or settings that make it exit with 0 would end every instance.
+    if (app.state === "ended" && app.isFinished && app.isWorker && this.progress.trial) {
       this.progress = transitions.endProbation(this.progress);
     }
 

@@ -35,9 +35,22 @@ async function stopFirst(cluster: OrdersCluster): Promise<SimWrapper> {
 }
 
 describe("settings on probation", () => {
-  test("stay when a healthy app exits with 0, and are good from then on", async () => {
-    await using cluster = await startOrders(1);
-    const [first] = cluster.wrappers as [SimWrapper];
+  test("roll back if they make every app with a port exit with 0", async () => {
+    await using cluster = await startOrders(3);
+    await cluster.set("mode", "v2");
+    await cluster.clock.run(30_000);
+    for (const { apps } of cluster.wrappers) apps.at(-1)?.exit({ kind: "exit", code: 0 });
+    await cluster.clock.run(5000);
+
+    expect(await cluster.passingPorts()).toEqual([8001, 8002, 8003]);
+    for (const { modes } of cluster.wrappers) expect(modes).toEqual(["v1", "v2", "v1"]);
+    expect((await cluster.rollout()).state).toBe("failed");
+  });
+
+  test("stay when a healthy worker exits with 0, and are good from then on", async () => {
+    await using cluster = await startOrdersCluster();
+    const first = cluster.start({ port: 0 });
+    await cluster.clock.run(5000);
     await cluster.set("mode", "v2");
     await cluster.clock.run(15_000);
     first.apps.at(-1)?.exit({ kind: "exit", code: 0 });

@@ -73,8 +73,7 @@ export class AppRun {
   get status(): AppStatus {
     if (this.end !== undefined) {
       const isFinished = this.hasSucceeded && this.failingMs < RELAPSE_MS;
-      const isWorker = this.#options.service.Port === 0;
-      return { state: "ended", reason: `the app ${this.end.text}`, isFinished, isWorker };
+      return { state: "ended", reason: `the app ${this.end.text}`, isFinished, ageMs: this.ageMs };
     }
 
     const { health, reason, hasPassed, ageMs, failingMs } = this;

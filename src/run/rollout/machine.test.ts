@@ -15,12 +15,7 @@ const PEER: Peer = {
   trying: undefined,
   result: undefined,
 };
-const ENDED: AppStatus = {
-  state: "ended",
-  reason: "it exited",
-  isFinished: false,
-  isWorker: false,
-};
+const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false, ageMs: 0 };
 
 /** Settings whose version is their name. */
 const settings = (version: string) => ({ ...settingsOf([]), version });

@@ -196,17 +196,15 @@ export class RolloutMachine {
   }
 
   #watch(app: PresentApp, read: CatalogRead): void {
-    // Some workers exit after a number of jobs, and may never run for a whole probation. An app
-    // with a port must keep running, or settings that make it exit with 0 would end every instance.
-    if (app.state === "ended" && app.isFinished && app.isWorker && this.progress.trial) {
-      this.progress = transitions.endProbation(this.progress);
+    if (isFinished(app) && app.ageMs < rules.PROBATION_MS) {
+      this.progress = transitions.finishEarly(this.progress);
     }
 
     const isFailing = this.#isFailing(app);
     if (isFailing && this.progress.trial !== undefined) return this.#goBack(app.reason);
 
     if (isPassing(app) && app.ageMs >= rules.PROBATION_MS) {
-      if (this.progress.trial) this.progress = transitions.endProbation(this.progress);
+      this.progress = transitions.outlastProbation(this.progress);
       this.#dropClaim();
     }
     if (isPassing(app) && app.passingMs >= this.#timings.settleMs) this.#publishApplied();

@@ -27,6 +27,11 @@ export interface Progress {
   readonly trial?: Trial | undefined;
   readonly target?: Target | undefined;
   readonly failingSince?: number | undefined;
+  /**
+   * Whether the app has exited with 0 within a probation's time with its good settings, and hasn't
+   * run for longer since. Some workers do so after a number of jobs.
+   */
+  readonly isShortLived?: boolean | undefined;
 }
 
 interface Trial {
@@ -105,12 +110,29 @@ export function passTrial(progress: Progress): Progress {
   return { ...progress, trial: { revision: trial?.revision, counts: true, hasPassed: true } };
 }
 
-export const endProbation = (progress: Progress): Progress => ({
+const endProbation = (progress: Progress): Progress => ({
   ...progress,
   good: progress.running,
   previous: undefined,
   trial: undefined,
 });
+
+/** Takes note of an app that is healthy after a probation's time, with any settings. */
+export function outlastProbation(progress: Progress): Progress {
+  if (progress.trial === undefined && progress.isShortLived !== true) return progress;
+  return { ...endProbation(progress), isShortLived: undefined };
+}
+
+/**
+ * Takes note of a healthy app that has exited with 0 within a probation's time. If it did the same
+ * with its good settings, it would never complete a probation, so the exit completes it. Otherwise
+ * the probation is left to fail, because the settings could end every instance.
+ */
+export function finishEarly(progress: Progress): Progress {
+  const { trial, isShortLived = false } = progress;
+  if (trial !== undefined) return isShortLived ? endProbation(progress) : progress;
+  return isShortLived ? progress : { ...progress, isShortLived: true };
+}
 
 /** Continues the probation that an orderly stop has interrupted. */
 export function resumeProbation(progress: Progress): Progress {

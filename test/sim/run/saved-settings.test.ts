@@ -47,14 +47,47 @@ describe("settings on probation", () => {
     expect((await cluster.rollout()).state).toBe("failed");
   });
 
-  test("stay when a healthy worker exits with 0, and are good from then on", async () => {
+  /** Lets an app run for a while, and then exit with 0. */
+  async function finishAfter(cluster: OrdersCluster, wrapper: SimWrapper, ms: number) {
+    await cluster.clock.run(ms);
+    wrapper.apps.at(-1)?.exit({ kind: "exit", code: 0 });
+    await cluster.clock.run(3000);
+  }
+
+  test("roll back if they make a worker exit with 0 that used to run for long", async () => {
     await using cluster = await startOrdersCluster();
     const first = cluster.start({ port: 0 });
+    await finishAfter(cluster, first, 11 * 60_000);
+    const second = cluster.restart(first);
     await cluster.clock.run(5000);
+
     await cluster.set("mode", "v2");
-    await cluster.clock.run(15_000);
-    first.apps.at(-1)?.exit({ kind: "exit", code: 0 });
-    await cluster.clock.run(3000);
+    await finishAfter(cluster, second, 15_000);
+    expect([second.modes, second.isRunning]).toEqual([["v1", "v2", "v1"], true]);
+    expect((await cluster.rollout()).state).toBe("failed");
+  });
+
+  test("roll back if they make a worker exit with 0 that has outlasted a probation since", async () => {
+    await using cluster = await startOrdersCluster();
+    const first = cluster.start({ port: 0 });
+    await finishAfter(cluster, first, 15_000);
+    const second = cluster.restart(first);
+    await cluster.clock.run(11 * 60_000);
+
+    await cluster.set("mode", "v2");
+    await finishAfter(cluster, second, 15_000);
+    expect(second.modes).toEqual(["v1", "v2", "v1"]);
+  });
+
+  test("stay when a short-lived worker exits with 0 as usual, and are good from then on", async () => {
+    await using cluster = await startOrdersCluster();
+    const earlier = cluster.start({ port: 0 });
+    await finishAfter(cluster, earlier, 15_000);
+    const first = cluster.restart(earlier);
+    await cluster.clock.run(5000);
+
+    await cluster.set("mode", "v2");
+    await finishAfter(cluster, first, 15_000);
     expect([first.modes, first.exitCode]).toEqual([["v1", "v2"], 0]);
 
     const second = cluster.restart(first);

@@ -94,6 +94,7 @@ function compareRow(entry: Entry, id: string, { title, unit, better, pooledPerce
   };
 
   return {
+    id,
     title,
     unit,
     failures,

@@ -28,17 +28,47 @@ const NAMES: Record<string, string> = {
 /** Responses whose sizes differ by more are not the same work. */
 const SIZE_FACTOR_MAX = 1.25;
 
+/**
+ * The rows that begin the page, by their IDs, with titles that need no context. They are chosen by
+ * what a typical cluster does all day, whatever their results are.
+ */
+const KEY_ROWS: Readonly<Record<string, string>> = {
+  "mix-cpu": "CPU of a small, newly started cluster under everyday load",
+  "mix-server-memory": "Memory of one of its servers",
+  "mix-client-memory": "Memory of one of its client agents",
+  "mix-service-p50": "Time until all watchers see a service change, median",
+  "mix-key-p50": "Time until all watchers see a key change, median",
+  "fleet-2000-p99": "Time until all watchers see a change with 2,000 agents, p99",
+  "dns-a": "DNS lookups on one server",
+  "kv-read": "Key reads on one server",
+  "write-64": "Durable writes on three servers",
+  failover: "Pause in writes after the leader crashes",
+};
+
 const marked = (ratio: number | undefined) => {
   if (ratio === undefined) return "";
   return isLoss(ratio) ? `**${formatRatio(ratio)}**` : formatRatio(ratio);
 };
 
-function cellsOf({ title, unit, values, failures, ratio, share, cpuRatio, p99Ratio }: ComparedRow) {
-  const valueOf = (product: string) => {
-    if (product in failures) return "failed";
-    const value = values[product];
-    return value === undefined ? "" : formatNumber(value);
-  };
+function valueOf({ values, failures }: ComparedRow, product: string) {
+  if (product in failures) return "failed";
+  const value = values[product];
+  return value === undefined ? "" : formatNumber(value);
+}
+
+/** Returns the table of the key rows that have been measured. */
+function keyTable(rows: readonly ComparedRow[]) {
+  const lines = Object.entries(KEY_ROWS).flatMap(([id, title]) => {
+    const row = rows.find((one) => one.id === id);
+    if (row === undefined) return [];
+    const values = [valueOf(row, "rollcall"), valueOf(row, "consul")];
+    return [[title, marked(row.ratio?.median), ...values, row.unit]];
+  });
+  return markdownTable([["Measure", "Ratio to Consul", "Rollcall", "Consul", "Unit"], ...lines]);
+}
+
+function cellsOf(row: ComparedRow) {
+  const { title, unit, ratio, share, cpuRatio, p99Ratio } = row;
   const hasRange = ratio !== undefined && ratio.lowest < ratio.highest;
   const range = hasRange ? ` (${formatRatio(ratio.lowest)}–${formatRatio(ratio.highest)})` : "";
   return [
@@ -47,7 +77,7 @@ function cellsOf({ title, unit, values, failures, ratio, share, cpuRatio, p99Rat
     share === undefined ? "" : formatShare(share),
     marked(cpuRatio),
     marked(p99Ratio),
-    ...["rollcall", "consul", "etcd"].map(valueOf),
+    ...["rollcall", "consul", "etcd"].map((product) => valueOf(row, product)),
     unit,
   ];
 }
@@ -170,14 +200,20 @@ const oneLine = (text: string) => text.replace(/\s+/g, " ");
 
 export function resultsPage(results: Results) {
   const groups = compare(results);
+  const rows = groups.flatMap((group) => group.rows);
   const scaleOut = results["scale-out"];
   const warning = trialWarning(Object.values(results));
   return `# Benchmark results
 
 <!-- bench/run.ts generates this page from results.json. -->
 
-${warning === undefined ? "" : `**${warning}** Don't rely on these figures.\n\n`}${summary(groups.flatMap(({ rows }) => rows))}
-A ratio above 1 favors Rollcall: 2 means twice the throughput, or half the time or memory. Losses (below ${LEVEL.from}) are in bold.
+${warning === undefined ? "" : `**${warning}** Don't rely on these figures.\n\n`}These results matter most in a typical cluster. A ratio above 1 favors Rollcall: 2 means twice the throughput, or half the time or memory. Losses (below ${LEVEL.from}) are in bold.
+
+${keyTable(rows)}
+
+## All results
+
+${summary(rows)} See [Method](#method) for the version and machine behind each figure.
 
 ${table(groups)}
 

@@ -43,6 +43,11 @@ test("the pages match the results of the benchmark", async () => {
   }
 });
 
+test("the page begins with ten key rows, all of them measured", () => {
+  const [opening = ""] = readFileSync(inCheckout(RESULTS_PAGE), "utf8").split("\n## ");
+  expect(opening.match(/^\| [^|]+ \| (\*\*)?\d/gm)).toHaveLength(10);
+});
+
 test(
   "the page shows the median ratio of the rounds, losses, failures, elections and trials",
   { tags: "ci" },
@@ -77,6 +82,8 @@ test(
     expect(page).not.toContain("5,000 agents:");
     expect(page).toContain("**Only a trial: 3 of 5 rounds.**");
     expect(page).toContain("ahead of Consul in 1, tied in 1, and behind in 1.");
+    expect(page).toContain("| Key reads on one server | 2.00 | 40 | 10 | /s |");
+    expect(page).toContain("| DNS lookups on one server |  | 5 | failed | /s |");
     expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25% |  |  | 40 | 10 |");
     expect(page).toContain("| 1,000 watchers of a key | **0.50** |");
     expect(page).toContain("| DNS, 3 A records |  |  |  |  | 5 | failed |");

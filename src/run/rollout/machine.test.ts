@@ -380,3 +380,25 @@ test("an instance without peers looks for one every five seconds", () => {
   expect([s.tick(1, running()), s.catalog([])]).toEqual(["read-catalog", ""]);
   expect([s.tick(4999), s.tick(1)]).toEqual(["", "read-catalog"]);
 });
+
+describe("a healthy app that exits with 0", () => {
+  const finished = (ageMs: number): AppStatus => ({ ...ENDED, isFinished: true, ageMs });
+
+  test("completes its probation after ten minutes, even if no tick has seen that age", () => {
+    const s = inTurn();
+    s.tick(10_000, running());
+    s.tick(589_500, running({ ageMs: 599_500 }));
+    expect(s.tick(500, finished(600_000))).toBe("exit");
+    expect(s.machine.progress).toMatchObject({ good: settings("B"), trial: undefined });
+  });
+
+  test("is short-lived only until it exits after ten minutes", () => {
+    const isShortLivedAfter = (ageMs: number) => {
+      const s = script({ ...SAVED, isShortLived: true });
+      s.keys("A");
+      s.tick(ageMs, finished(ageMs));
+      return s.machine.progress.isShortLived;
+    };
+    expect([599_999, 600_000].map(isShortLivedAfter)).toEqual([true, undefined]);
+  });
+});

@@ -196,8 +196,11 @@ export class RolloutMachine {
   }
 
   #watch(app: PresentApp, read: CatalogRead): void {
-    if (isFinished(app) && app.ageMs < rules.PROBATION_MS) {
-      this.progress = transitions.finishEarly(this.progress);
+    if (isFinished(app)) {
+      this.progress =
+        app.ageMs < rules.PROBATION_MS
+          ? transitions.finishEarly(this.progress)
+          : transitions.outlastProbation(this.progress);
     }
 
     const isFailing = this.#isFailing(app);

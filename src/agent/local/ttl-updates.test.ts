@@ -124,6 +124,20 @@ test("a configured check that expired before its first update stays critical aft
   expect(await statusAtStart(1000)).toBe("critical");
 });
 
+test("an expiry saves the critical status, but only of a configured check", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const passing = (Name: string) => check({ Name, TTL: 10 * SECOND, Status: "passing" });
+  const configured = { services: [], checks: [passing("configured")] };
+  const agent = await startRegistrations(machine, { configured });
+  await agent.services.registerCheck(passing("registered"), "api");
+  const replace = vi.spyOn(machine.disk, "replace");
+
+  await agent.platform.clock.run(11_000);
+  await agent.stop();
+  const written = replace.mock.calls.map(([, bytes]) => Buffer.from(bytes).toString());
+  expect(written).toEqual([expect.stringMatching(/"configured".*"critical"/)]);
+});
+
 /** Returns an agent that could not write the failure of its `failed` check to the catalog. */
 async function agentAfterOutage() {
   const agent = localAgentUnderTest();

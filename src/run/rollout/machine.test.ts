@@ -401,4 +401,35 @@ describe("a healthy app that exits with 0", () => {
     };
     expect([599_999, 600_000].map(isShortLivedAfter)).toEqual([true, undefined]);
   });
+
+  test("applies the settings that it has rejected, once it turns out to be short-lived", () => {
+    const s = inTurn();
+    const finishWithB = () => (s.tick(10_000, running()), s.tick(290_000, finished(300_000)));
+    expect(finishWithB()).toBe("launch A");
+    claim(s, 60_001);
+    expect([s.catalog(), finishWithB()]).toEqual(["launch B", "launch A"]);
+    expect(s.machine.published.result?.outcome).toBe("rejected");
+
+    expect([s.tick(300_000, finished(300_000)), finishWithB()]).toEqual(["launch B", "exit"]);
+    expect(s.machine.progress.good).toEqual(settings("B"));
+    expect(s.machine.published.result?.outcome).toBe("applied");
+  });
+
+  test("causes no write of the state file unless something has changed", () => {
+    const isUnchanged = (saved: Progress, app: AppStatus) => {
+      const s = script(saved);
+      s.keys("A");
+      s.tick(1000, running());
+      const before = s.machine.progress;
+      s.tick(1000, app);
+      return s.machine.progress === before;
+    };
+    expect(isUnchanged(SAVED, running({ ageMs: 600_000 }))).toBe(true);
+    expect(isUnchanged({ ...SAVED, isShortLived: true }, finished(20_000))).toBe(true);
+  });
+});
+
+test("a short-lived app that crashes during its probation rolls back", () => {
+  const s = script({ ...SAVED, running: settings("B"), isShortLived: true });
+  expect([s.keys("B"), s.tick(1000, ENDED)]).toEqual(["launch B", "launch A"]);
 });

@@ -1,7 +1,7 @@
 /**
  * Replaces the servers of a running Consul cluster by Rollcall servers, one after the other. Before
  * the last one, it goes back once. Clients write and read all the time: no acknowledged write is
- * lost, and no read fails.
+ * lost, and no read fails that involves a Rollcall server.
  *
  * @module-tag consul-1_8
  * @module-tag nightly
@@ -22,6 +22,8 @@ import { addressesOf, put, startStableCluster, waitUntilHealthy } from "./stable
 let cluster: Cluster;
 /** Addresses of the servers that clients use: those that are not being started or stopped. */
 let available: readonly string[] = [];
+/** The server that is leaving the cluster, if any. */
+let leaving: AgentProcess | undefined;
 
 beforeAll(async () => {
   cluster = await startStableCluster({
@@ -37,8 +39,20 @@ beforeAll(async () => {
 
 async function stopServer(server: AgentProcess): Promise<void> {
   available = available.filter((address) => address !== server.address);
+  leaving = server;
   await put(server, "/v1/agent/leave");
   await server.kill("SIGKILL");
+  leaving = undefined;
+}
+
+/**
+ * Whether a read has failed between two Consul servers. A leader of Consul that leaves fails the
+ * consistent reads that it is confirming, and a follower of Consul does not repeat them.
+ */
+function isFaultOfConsul(address: string, error: string): boolean {
+  const server = cluster.runningServers.find((one) => one.address === address);
+  const areBothConsul = [server, leaving].every((one) => one?.implementation === "consul-1.8");
+  return areBothConsul && error === "rpc error making call: leadership lost while committing log";
 }
 
 async function startServer(options: AgentOptions): Promise<void> {
@@ -104,6 +118,7 @@ class BackgroundReaders {
       if (read.status === 200 && read.body === this.#value) continue;
       // A read may fail if its server was stopped meanwhile.
       if (!this.#addresses().includes(address)) continue;
+      if (consistency === "&consistent" && isFaultOfConsul(address, read.body)) continue;
       this.failures.push(`${address} ${consistency}: ${read.status} ${read.body}`);
       await new Promise((resolve) => setTimeout(resolve, 5));
     }

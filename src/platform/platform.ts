@@ -394,8 +394,12 @@ export interface OpenOptions {
 }
 export interface DiskFile extends AsyncDisposable {
   readonly sizeBytes: number;
-  /** Returns `count` bytes from `offset`, or fewer at the end of the file. */
-  read(offset: number, count: number): Promise<Uint8Array>;
+  /**
+   * Returns `count` bytes from `offset`, or fewer at the end of the file.
+   *
+   * @param spare memory that the caller no longer needs, which the result may reuse
+   */
+  read(offset: number, count: number, spare?: ArrayBufferLike): Promise<Uint8Array>;
   write(offset: number, bytes: Uint8Array): Promise<void>;
   truncate(sizeBytes: number): Promise<void>;
   /**

@@ -185,6 +185,17 @@ function openFiles(disk: () => Disk, at: (...names: string[]) => string): void {
       expect(await readText(disk(), at("log"))).toBe("hello there");
     });
 
+    test("read into spare memory if it is large enough, and show none of its old bytes", async () => {
+      await using file = await disk().open(at("log"));
+      await file.write(0, Buffer.from("abc"));
+      const { buffer: large } = new Uint8Array(8).fill(1);
+
+      const reused = await file.read(1, 100, large);
+      expect([...reused]).toEqual([0x62, 0x63]);
+      expect(reused.buffer).toBe(large);
+      expect([...(await file.read(0, 100, new ArrayBuffer(2)))]).toEqual([0x61, 0x62, 0x63]);
+    });
+
     test("fill gaps with zeros, also after a truncation", async () => {
       await using file = await disk().open(at("log"));
       await file.write(0, Buffer.from("abcdef"));

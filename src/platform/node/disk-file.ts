@@ -45,9 +45,10 @@ export class NodeDiskFile implements DiskFile {
     return this.#sizeBytes;
   }
 
-  async read(offset: number, count: number): Promise<Uint8Array> {
+  async read(offset: number, count: number, spare?: ArrayBufferLike): Promise<Uint8Array> {
     const length = this.#isPipe ? count : Math.max(0, Math.min(count, this.#sizeBytes - offset));
-    const bytes = new Uint8Array(length);
+    const fits = spare !== undefined && spare.byteLength >= length;
+    const bytes = fits ? new Uint8Array(spare, 0, length) : new Uint8Array(length);
     let done = 0;
     while (done < length) {
       const { bytesRead } = await this.#attempt("read", () =>

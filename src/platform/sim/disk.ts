@@ -361,9 +361,15 @@ class SimDiskFile implements DiskFile {
     return this.#content.sizeBytes;
   }
 
-  async read(offset: number, count: number): Promise<Uint8Array> {
+  async read(offset: number, count: number, spare?: ArrayBufferLike): Promise<Uint8Array> {
     await this.#access("read");
-    return this.#content.read(offset, count);
+    const bytes = this.#content.read(offset, count);
+    if (spare === undefined || spare.byteLength < bytes.byteLength) return bytes;
+
+    // The real disk overwrites that memory too, which exposes a caller that still uses it.
+    const reused = new Uint8Array(spare, 0, bytes.byteLength);
+    reused.set(bytes);
+    return reused;
   }
 
   /**

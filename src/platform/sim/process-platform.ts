@@ -185,7 +185,7 @@ function processFile(
     get sizeBytes() {
       return file.sizeBytes;
     },
-    read: (offset, count) => unlessEnded(() => file.read(offset, count)),
+    read: (...args) => unlessEnded(() => file.read(...args)),
     write: (offset, bytes) => unlessEnded(() => file.write(offset, bytes)),
     truncate: (sizeBytes) => unlessEnded(() => file.truncate(sizeBytes)),
     sync: () => unlessEnded(() => file.sync()),

@@ -70,12 +70,15 @@ async function recover(
   const damaged: number[] = [];
   const segments: Segment[] = [];
   let isAppendable = true;
+  // The segments share one buffer, or a long log would leave hundreds of megabytes of garbage.
+  let spare: ArrayBufferLike | undefined;
 
   for (const [at, { name, path, file, header }] of current.entries()) {
     const segment = new Segment({ path, file, header });
     const { previousIndex: lastIndex, previousTerm: lastTerm = 0 } = current[at + 1]?.header ?? {};
     checkGap((lastIndex ?? 0) - segment.firstIndex, path);
-    const bytes = await readSegment(file, file.sizeBytes);
+    const bytes = await readSegment(file, file.sizeBytes, spare);
+    spare = bytes.buffer;
     const scan = scanSegment(bytes, {
       sequence: header.sequence,
       firstIndex: segment.firstIndex,
@@ -113,9 +116,13 @@ async function recover(
  * Reads the first bytes of a segment. The log is not repaired around a bad sector, so the error
  * tells the operator what to do.
  */
-async function readSegment(file: DiskFile, sizeBytes: number): Promise<Uint8Array> {
+async function readSegment(
+  file: DiskFile,
+  sizeBytes: number,
+  spare?: ArrayBufferLike,
+): Promise<Uint8Array> {
   try {
-    return await file.read(0, sizeBytes);
+    return await file.read(0, sizeBytes, spare);
   } catch (error) {
     if (!isUnreadable(error)) throw error;
     throw new RollcallError(

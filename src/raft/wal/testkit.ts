@@ -216,7 +216,7 @@ export class StoppingDisk implements Disk {
       get sizeBytes() {
         return file.sizeBytes;
       },
-      read: (offset, count) => file.read(offset, count),
+      read: (...args) => file.read(...args),
       write: (offset, bytes) => this.#change("write", () => file.write(offset, bytes)),
       truncate: (sizeBytes) => this.#change("truncate", () => file.truncate(sizeBytes)),
       sync: () => this.#change("sync", () => file.sync()),

@@ -339,7 +339,7 @@ test(
   "the watchdog ends a program whose parent died before naming it",
   { tags: "linux" },
   async () => {
-    const module = new URL("../../../dist/platform/node/index.js", import.meta.url);
+    const module = new URL("../../../dist/platform/node/process-group.js", import.meta.url);
     const script = `
     import { spawn } from "node:child_process";
     import { startWatchdog } from "${module.href}";

@@ -45,6 +45,14 @@ test("an open file reads from the base disk until it is written", async () => {
   expect(textOf(await base.read("/d/a"))).toBe("alpha");
 });
 
+test("reads an unchanged file into spare memory", async () => {
+  await using file = await overlay.open("/d/a");
+  const spare = new ArrayBuffer(8);
+  const bytes = await file.read(0, 99, spare);
+  expect(textOf(bytes)).toBe("alpha");
+  expect(bytes.buffer).toBe(spare);
+});
+
 test("creates a new file in the overlay only", async () => {
   await using file = await overlay.open("/d/new");
   await file.write(2, Buffer.from("x"));

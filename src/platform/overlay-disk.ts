@@ -145,8 +145,8 @@ class OverlayFile implements DiskFile {
     return this.#unchanged?.sizeBytes ?? this.#bytes.byteLength;
   }
 
-  async read(offset: number, count: number): Promise<Uint8Array> {
-    if (this.#unchanged !== undefined) return this.#unchanged.read(offset, count);
+  async read(offset: number, count: number, spare?: ArrayBufferLike): Promise<Uint8Array> {
+    if (this.#unchanged !== undefined) return this.#unchanged.read(offset, count, spare);
     return this.#bytes.slice(offset, offset + count);
   }
 

@@ -117,7 +117,7 @@ const PREFIX_PATTERNS = [
   /Raft error when \w+ snapshot: /,
   /error executing [a-z ]{1,30} blocking query: /,
   /Error communicating with the ACL Datacenter: /,
-  // Consul 1.8 starts each response of status 400 with this.
+  // Consul 1.8 starts many responses of status 400 with this.
   /Bad request: /,
 ];
 const PREFIXES = new RegExp(`^(?:${PREFIX_PATTERNS.map(({ source }) => source).join("|")}){0,16}`);

@@ -22,8 +22,8 @@ import { addressesOf, put, startStableCluster, waitUntilHealthy } from "./stable
 let cluster: Cluster;
 /** Addresses of the servers that clients use: those that are not being started or stopped. */
 let available: readonly string[] = [];
-/** The server that is leaving the cluster, if any. */
-let leaving: AgentProcess | undefined;
+/** The leader, while it is leaving the cluster. */
+let leavingLeader: AgentProcess | undefined;
 
 beforeAll(async () => {
   cluster = await startStableCluster({
@@ -38,11 +38,11 @@ beforeAll(async () => {
 });
 
 async function stopServer(server: AgentProcess): Promise<void> {
+  if ((await cluster.waitForLeader()) === server) leavingLeader = server;
   available = available.filter((address) => address !== server.address);
-  leaving = server;
   await put(server, "/v1/agent/leave");
   await server.kill("SIGKILL");
-  leaving = undefined;
+  leavingLeader = undefined;
 }
 
 /**
@@ -51,7 +51,9 @@ async function stopServer(server: AgentProcess): Promise<void> {
  */
 function isFaultOfConsul(address: string, error: string): boolean {
   const server = cluster.runningServers.find((one) => one.address === address);
-  const areBothConsul = [server, leaving].every((one) => one?.implementation === "consul-1.8");
+  const areBothConsul = [server, leavingLeader].every(
+    (one) => one?.implementation === "consul-1.8",
+  );
   return areBothConsul && error === "rpc error making call: leadership lost while committing log";
 }
 

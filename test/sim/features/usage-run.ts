@@ -20,7 +20,7 @@ const SETTINGS = `ports { serf_wan = -1 dns = -1 } disable_coordinates = true re
 const FILE = "/data/usage.jsonl";
 const HOUR_MS = 3_600_000;
 /** Values of `Status` in the list of members. */
-const [ALIVE, FAILED] = [1, 4];
+const [ALIVE, LEAVING, FAILED] = [1, 2, 4];
 const STEP_COUNT = 3;
 const NAMES = ["0", "1", "2", "3", "4", "5"] as const;
 const accessorOf = (name: string): string => `aaaaaaaa-0000-4000-8000-00000000000${name}`;
@@ -197,8 +197,8 @@ class UsageRun {
 
   /**
    * Waits until the three servers are voters, and each sees them alive. In an orderly run, none may
-   * take a member for failed: a server that joins while another leaves can miss the leave, and
-   * rightly reports "unknown" until gossip has told it.
+   * take a member for leaving or failed: a server can miss a leave or its end, and rightly reports
+   * "unknown" until gossip has told it.
    */
   #settle(isOrderly: boolean): Promise<void> {
     return this.#until(async () => {
@@ -214,7 +214,8 @@ class UsageRun {
         if (all.filter(({ Name, Status }) => isServer(Name) && Status === ALIVE).length !== 3) {
           return false;
         }
-        if (isOrderly && all.some(({ Status }) => Status === FAILED)) return false;
+        if (isOrderly && all.some(({ Status }) => Status === LEAVING || Status === FAILED))
+          return false;
       }
       return true;
     });

@@ -28,6 +28,12 @@ test("is exact once a new server has learned that another one left", { tags: "ci
   expect(counts["unknown"]).toBeUndefined();
 });
 
+test("is exact once each server has learned that a leave is complete", { tags: "ci" }, async () => {
+  const counts = await runSeeds({ from: 901_631_109_836, count: 1 });
+  expect(counts).toMatchObject({ replacement: 3 });
+  expect(counts["unknown"]).toBeUndefined();
+});
+
 test("is safe if a restarted server is lost just after it has caught up", async () => {
   const counts = await runSeeds({ from: 987_661_490_122, count: 1 });
   expect(counts).toMatchObject({ "damaged file": 1, "lost server": 1 });

@@ -33,7 +33,12 @@ import {
 } from "../state/index.ts";
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
 import { canReadInstance, canReadNode, unknownServiceOf } from "../access/index.ts";
-import { connectInstances, gatewayIndex, servicesOfGateway } from "./gateway-services.ts";
+import {
+  connectIndex,
+  connectInstances,
+  gatewayIndex,
+  servicesOfGateway,
+} from "./gateway-services.ts";
 import { valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import {
   FilterCache,
@@ -237,9 +242,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
     ...instancesQuery("Catalog.ConnectNodes", { ...args, ServiceTags: [] }, caller, (view) =>
       connectInstances(view, args.ServiceName),
     ),
-    index: withCentralConfigIndex(args, (indexes) =>
-      indexes.index(indexRow.nodes, indexRow.services, indexRow.gatewayServices),
-    ),
+    index: withCentralConfigIndex(args, (indexes) => connectIndex(indexes)),
   })),
   "Catalog.GatewayServices": queryHandler(({ ServiceName }, caller) => ({
     cacheKey: cacheKeyOf("Catalog.GatewayServices", ServiceName, String(caller === undefined)),

@@ -177,3 +177,10 @@ export const gatewayIndex = (indexes: IndexView, ...rows: readonly string[]): nu
   indexes.index(indexRow.gatewayServices) === 0
     ? 0
     : indexes.index(indexRow.gatewayServices, indexRow.configEntries, ...rows);
+
+/**
+ * Returns the index of a result that follows from `connectInstances` and these rows. It covers the
+ * config entries, because they decide which destinations the wildcard of a gateway covers.
+ */
+export const connectIndex = (indexes: IndexView, ...rows: readonly string[]): number =>
+  Math.max(indexes.index(indexRow.nodes, indexRow.services, ...rows), gatewayIndex(indexes));

@@ -17,7 +17,7 @@ import {
 import { canReadCheck, canReadInstance } from "../access/index.ts";
 import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
-import { connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.ts";
+import { connectIndex, connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.ts";
 import type { Handlers } from "./handler.ts";
 import { joinInstances } from "./instance-join.ts";
 import {
@@ -67,9 +67,7 @@ export function connectNodesQuery(
   const instances = (view: ReadView) => connectInstances(view, args.ServiceName);
   return {
     ...instancesQuery("Health.ConnectNodes", args, caller, instances, join),
-    index: withCentralConfigIndex(args, (indexes) =>
-      indexes.index(indexRow.nodes, indexRow.services, indexRow.checks, indexRow.gatewayServices),
-    ),
+    index: withCentralConfigIndex(args, (indexes) => connectIndex(indexes, indexRow.checks)),
   };
 }
 

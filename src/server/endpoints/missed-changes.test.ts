@@ -76,6 +76,21 @@ test.each<Case>([
     ],
     change: systemMetadataCommand("virtual-ips", "true"),
   },
+  ...(["Health.ConnectNodes", "Catalog.ConnectNodes"] as const).map((method) => ({
+    title: "a destination that the wildcard of a gateway begins to cover",
+    method,
+    args: { ServiceName: "db", ServiceTags: [], NodeMetaFilters: {}, Status: "" },
+    before: [
+      systemMetadataCommand("virtual-ips", "true"),
+      register("n1", { service: { ID: "egress", Service: "egress", Kind: "terminating-gateway" } }),
+      writeEntry({ Kind: "terminating-gateway", Name: "egress", Services: [{ Name: "*" }] }),
+    ],
+    change: writeEntry({
+      Kind: "service-defaults",
+      Name: "db",
+      Destination: { Addresses: ["db.example.com"], Port: 5432 },
+    }),
+  })),
   {
     title: "a session that replaces one of another node",
     method: "Session.NodeSessions",

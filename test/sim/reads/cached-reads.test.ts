@@ -41,6 +41,7 @@ test.each([
   [205, "a blocking query for an address, after a config entry has changed"],
   [12, "a blocking query for checks, after their node has got another spelling"],
   [158, "a blocking query for a gateway, after the first system metadata"],
+  [946_557_454_542, "a blocking query for a gateway's instances, after a destination has changed"],
 ])("seed %i no longer finds a defect in %s", async (seed) => {
   expect((await runCachedReads(seed)).violations.map(describeViolation)).toEqual([]);
 });

@@ -17,6 +17,10 @@ const Proxy = { ...ZERO_PROXY, DestinationServiceName: "web" };
 const service = { ID: "p", Service: "p", Kind: "connect-proxy", Address: "10.1.0.1", Proxy };
 const PROXY = register("n1", { service, checks: [{ CheckID: "disk" }] });
 const DEFAULTS = writeEntry({ Kind: "service-defaults", Name: "web", Protocol: "http" });
+const GATEWAY_FOR_ALL = [
+  register("n1", { service: { ID: "egress", Service: "egress", Kind: "terminating-gateway" } }),
+  writeEntry({ Kind: "terminating-gateway", Name: "egress", Services: [{ Name: "*" }] }),
+];
 const AT_ADDRESS = {
   ServiceName: "",
   ServiceTags: [],
@@ -80,17 +84,20 @@ test.each<Case>([
     title: "a destination that the wildcard of a gateway begins to cover",
     method,
     args: { ServiceName: "db", ServiceTags: [], NodeMetaFilters: {}, Status: "" },
-    before: [
-      systemMetadataCommand("virtual-ips", "true"),
-      register("n1", { service: { ID: "egress", Service: "egress", Kind: "terminating-gateway" } }),
-      writeEntry({ Kind: "terminating-gateway", Name: "egress", Services: [{ Name: "*" }] }),
-    ],
+    before: [systemMetadataCommand("virtual-ips", "true"), ...GATEWAY_FOR_ALL],
     change: writeEntry({
       Kind: "service-defaults",
       Name: "db",
       Destination: { Addresses: ["db.example.com"], Port: 5432 },
     }),
   })),
+  {
+    title: "a gateway that covers a service once the wildcard rules of Consul 1.8 have ended",
+    method: "Catalog.ConnectNodes",
+    args: { ServiceName: "web", ServiceTags: [], NodeMetaFilters: {} },
+    before: [PROXY, register("n1", { service: { ID: "web", Service: "web" } }), ...GATEWAY_FOR_ALL],
+    change: systemMetadataCommand("virtual-ips", "true"),
+  },
   {
     title: "a session that replaces one of another node",
     method: "Session.NodeSessions",

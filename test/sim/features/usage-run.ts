@@ -214,8 +214,8 @@ class UsageRun {
         if (all.filter(({ Name, Status }) => isServer(Name) && Status === ALIVE).length !== 3) {
           return false;
         }
-        if (isOrderly && all.some(({ Status }) => Status === LEAVING || Status === FAILED))
-          return false;
+        const hasDoubts = all.some(({ Status }) => Status === LEAVING || Status === FAILED);
+        if (isOrderly && hasDoubts) return false;
       }
       return true;
     });

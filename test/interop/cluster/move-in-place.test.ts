@@ -99,6 +99,9 @@ class InPlaceCluster extends Cluster {
   async fill(): Promise<void> {
     for (const { address } of this.servers) {
       await readWhenAvailable(address, "/v1/acl/token/self");
+      // The leader has answered that read. The agent's endpoints look for the token in the state of
+      // this server, which can lag.
+      await readWhenAvailable(address, "/v1/agent/self");
       for (const slot of ["default", "agent"]) {
         await send(address, "PUT", `/v1/agent/token/${slot}`, { Token: TOKEN });
       }

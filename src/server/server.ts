@@ -306,6 +306,7 @@ function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Serv
     lookup,
     rpc,
     clock: platform.clock,
+    logger,
     ownId: nodeId,
     policy: () => routines.autopilotConfig,
     drainMs: config.leaveDrainTimeMs,

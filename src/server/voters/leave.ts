@@ -18,7 +18,11 @@ import type { ServerLookup } from "../routing/server-lookup.ts";
 
 /** The time for which a server waits for its removal, as in Consul. */
 const REMOVAL_WAIT_MS = 5000;
-/** The number of such waits while the quorum depends on this server. They outlast an election. */
+/**
+ * The number of such waits while the cluster could still remove this server. They outlast an
+ * election. In a small pool, they also outlast the interval of the push/pull from which a leader
+ * learns of a leave whose broadcast it missed.
+ */
 const REMOVAL_WAIT_COUNT = 8;
 const POLL_MS = 50;
 const RESPONSE_TIMEOUT_MS = 2000;
@@ -28,6 +32,7 @@ export interface LeaveOptions {
   readonly lookup: ServerLookup;
   readonly rpc: Pick<RpcPool, "call">;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly ownId: string;
   readonly policy: () => VoterPolicy;
   /** The time in which requests are still answered, because agents learn of the leave late. */
@@ -73,12 +78,14 @@ export async function requireSafeLeave(options: LeaveOptions): Promise<void> {
 }
 
 /**
- * Resolves when this server is no longer a Raft peer, or when the quorum does not depend on it.
+ * Resolves when this server is no longer a Raft peer, so that the operator can count on the smaller
+ * quorum. It also resolves if the cluster has lost its quorum, or if the leader has not removed the
+ * server after the last wait, and the quorum does not depend on it.
  *
  * @throws {RollcallError} `request/refused` if the leader has not removed a server that it needs
  */
 export async function waitForRemoval(options: LeaveOptions): Promise<void> {
-  const { consensus, ownId, clock, drainMs } = options;
+  const { consensus, ownId, clock, logger, drainMs } = options;
   const isMember = (): boolean => consensus.members.some(({ id }) => id === ownId);
   // Without another voter, no other server can take the writes of its clients, or remove it.
   const isAlone = (): boolean =>
@@ -91,23 +98,30 @@ export async function waitForRemoval(options: LeaveOptions): Promise<void> {
   for (let count = 0; count < REMOVAL_WAIT_COUNT; count += 1) {
     const deadline = clock.now() + REMOVAL_WAIT_MS;
     while (isWaiting() && clock.now() < deadline) await pause(clock, POLL_MS, signal);
-    if (!isWaiting() || !(await isNeededForQuorum(options))) return;
+    if (!isWaiting() || !(await isRemovalPending(options))) return;
+  }
+
+  const voters = await observeVoters(options);
+  if (hasMajority(voters, ({ id, isLive }) => isLive && id !== ownId)) {
+    logger.warn(
+      'This server is stopping, but the leader has not removed it, so it still counts toward the quorum. Before you stop another server, check "rollcall operator raft list-peers", and remove this one with "rollcall force-leave".',
+    );
+    return;
   }
   throw refused(
     'The leader has not removed this server, and the quorum needs its vote. Check the other servers with "rollcall status", and then repeat the leave. To keep this server, restart it',
   );
 }
 
-async function isNeededForQuorum(options: LeaveOptions): Promise<boolean> {
+/** Whether this server is still a voter of a cluster that has a quorum. */
+async function isRemovalPending(options: LeaveOptions): Promise<boolean> {
   const { rpc, ownId } = options;
-  const voters = (await observePeers(options)).filter(({ isVoter }) => isVoter);
+  const voters = await observeVoters(options);
   const isOtherLive = ({ id, isLive }: ObservedPeer): boolean => isLive && id !== ownId;
-  if (!hasMajority(voters, ({ isLive }) => isLive) || hasMajority(voters, isOtherLive)) {
-    return false;
-  }
+  const ownAddress = voters.find(({ id }) => id === ownId)?.address;
+  if (ownAddress === undefined || !hasMajority(voters, ({ isLive }) => isLive)) return false;
 
   // A removed server does not always receive the entry that removes it.
-  const ownAddress = voters.find(({ id }) => id === ownId)?.address ?? "";
   const limits = { timeoutMs: RESPONSE_TIMEOUT_MS };
   const replies = await Promise.allSettled(
     voters
@@ -115,6 +129,10 @@ async function isNeededForQuorum(options: LeaveOptions): Promise<boolean> {
       .map((voter) => rpc.call(voter, "Status.Peers", { Datacenter: "" }, limits)),
   );
   return replies.some((reply) => reply.status === "rejected" || reply.value.includes(ownAddress));
+}
+
+async function observeVoters(options: LeaveOptions): Promise<readonly ObservedPeer[]> {
+  return (await observePeers(options)).filter(({ isVoter }) => isVoter);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { expect } from "vitest";
+import { expect, test } from "vitest";
 import { testSeeds } from "../harness/seed-tests.ts";
 import { runOperator } from "./operator-run.ts";
 
@@ -13,3 +13,8 @@ testSeeds(
     }
   },
 );
+
+test("a server's leave waits for its removal, even if the leader misses the announcement", async () => {
+  const { violation, timeline } = await runOperator({ seed: 95_320_308_535 });
+  expect(violation, timeline.join("\n")).toBeUndefined();
+});

@@ -25,6 +25,7 @@ export class StandIn {
   /** It is set while the port is open, or about to open. */
   #close: (() => void) | undefined;
   #resultCount = 0;
+  #isInSync = true;
 
   constructor(run: AppRun, file: StateFile, options: RunOptions) {
     this.#run = run;
@@ -44,6 +45,7 @@ export class StandIn {
    */
   update(isInSync: boolean): void {
     const { health } = this.#run.command;
+    this.#isInSync = isInSync;
     if (health === "failing" && !isInSync) this.#close?.();
 
     const isNeeded = this.#stage !== "unusable" && this.#run.end === undefined;
@@ -88,7 +90,10 @@ export class StandIn {
   #listen(port: number): Promise<StreamListener | undefined> {
     return this.#options.platform.network
       .listen({ host: LOOPBACK, port }, (stream) => {
-        if (this.#stage === "testing") this.#stage = "reached";
+        // If the wrapper can't change the probe of its predecessor, that probe is the test. A
+        // second test would take the instance out of lookups when the servers return.
+        const isInherited = this.#stage === "untested" && !this.#isInSync;
+        if (this.#stage === "testing" || isInherited) this.#stage = "reached";
         stream.destroy();
       })
       .catch(() => undefined);

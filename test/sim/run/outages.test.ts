@@ -148,6 +148,24 @@ test("instances stay in lookups when the servers return after a power cut", asyn
   }
 });
 
+test("an app with a check command stays in lookups when the servers return after a power cut", async () => {
+  await using cluster = await startOrdersCluster();
+  cluster.clients[0]!.platform.processes.register("/bin/sh", () => 0);
+  const wrapper = cluster.start({ flags: ["-check=", "-check-command=ping"] });
+  await cluster.clock.run(10_000);
+  wrapper.kill();
+  await cutPower(cluster);
+  cluster.restart(wrapper);
+  await cluster.clock.run(30_000);
+
+  await cluster.clock.until(cluster.servers[0]!.start());
+  for (let sample = 0; sample < 600; sample += 1) {
+    expect(await cluster.passingPorts()).toEqual([8001]);
+    await cluster.clock.run(50);
+  }
+  expect(cluster.wrappers[0]?.log).toContain("orders-8001 is healthy");
+});
+
 test("a failing instance is never listed while it returns to an agent that has lost it", async () => {
   await using cluster = await startOrders(1);
   cluster.wrappers[0]!.interpret = () => "sick";

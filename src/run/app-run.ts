@@ -7,6 +7,8 @@ import type { AppEnd, AppProcess, RunOptions } from "./run-options.ts";
 const COMMAND_INTERVAL_MS = 1000;
 /** A check's output can differ each time, and each new reason costs a write to the catalog. */
 const REASON_INTERVAL_MS = 10_000;
+/** After this time, a probe that an earlier wrapper has left shows the current app's health. */
+export const PROBE_FRESH_MS = 5000;
 
 /** The result of the agent's probes together, or of the check command. */
 export type Verdict = Readonly<{ health: RunningApp["health"]; reason?: string }>;

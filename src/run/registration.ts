@@ -9,7 +9,7 @@ import { DRAIN_NOTICE_MS } from "../model/index.ts";
 import { alignedDelayMs, pause, waitAtMost, type IpAddress } from "../platform/index.ts";
 import { runCheckId } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";
-import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
+import { PASSING, PROBE_FRESH_MS, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
 import { definitionOf, ownProbeId, probeIdsOf, type Meta } from "./definition.ts";
 import { LocalAgent } from "./local-agent.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
@@ -28,8 +28,6 @@ const FLUSH_MS = 3000;
  */
 const ANNOUNCE_PAUSES_MS = [250, 250, 250, 250, 500, 500, 1000, 1000];
 const ANNOUNCE_PAUSE_MAX_MS = DRAIN_NOTICE_MS / 2.5;
-/** After this time, a probe that an earlier wrapper has left shows the current app's health. */
-const PROBE_FRESH_MS = 5000;
 /** The most rounds of reading and writing that one change takes, with room to spare. */
 const ROUNDS_MAX = 6;
 

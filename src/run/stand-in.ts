@@ -7,7 +7,7 @@
  * but it would take every instance out when the token is deleted.
  */
 import type { IpAddress, StreamListener } from "../platform/index.ts";
-import { UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
+import { PROBE_FRESH_MS, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
 import { LOOPBACK } from "./ports.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { StateFile } from "./state-file.ts";
@@ -71,6 +71,14 @@ export class StandIn {
     return UNKNOWN;
   }
 
+  /**
+   * Whether the probe of an earlier wrapper counts as the test, because this one has long been
+   * unable to replace it. A second test would hide the instance when the servers return.
+   */
+  get #inheritsProbe(): boolean {
+    return this.#stage === "untested" && !this.#isInSync && this.#run.ageMs >= PROBE_FRESH_MS;
+  }
+
   /** Prefers the previous port, because a wrapper without a token can't change its probe. */
   async #serve(): Promise<void> {
     const closing = new Promise<void>((resolve) => (this.#close = resolve));
@@ -90,10 +98,7 @@ export class StandIn {
   #listen(port: number): Promise<StreamListener | undefined> {
     return this.#options.platform.network
       .listen({ host: LOOPBACK, port }, (stream) => {
-        // If the wrapper can't change the probe of its predecessor, that probe is the test. A
-        // second test would take the instance out of lookups when the servers return.
-        const isInherited = this.#stage === "untested" && !this.#isInSync;
-        if (this.#stage === "testing" || isInherited) this.#stage = "reached";
+        if (this.#stage === "testing" || this.#inheritsProbe) this.#stage = "reached";
         stream.destroy();
       })
       .catch(() => undefined);

@@ -5,7 +5,7 @@
  * @module-tag ci
  */
 import { describe, expect, test } from "vitest";
-import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
+import { SimWrapper } from "../../../src/cli/run/testkit.ts";
 import {
   accessorOf,
   PREFIX,
@@ -164,6 +164,22 @@ test("an app with a check command stays in lookups when the servers return after
     await cluster.clock.run(50);
   }
   expect(cluster.wrappers[0]?.log).toContain("orders-8001 is healthy");
+});
+
+test("after a short power cut, a check command can't list an app that doesn't listen", async () => {
+  await using cluster = await startOrdersCluster();
+  cluster.clients[0]!.platform.processes.register("/bin/sh", () => 0);
+  const first = cluster.start({ flags: ["-check=", "-check-command=ping"] });
+  await cluster.clock.run(8000);
+  first.kill();
+  await cutPower(cluster);
+  const flags = [...(first.options.flags ?? []), "-port=8001"];
+  cluster.wrappers[0] = new SimWrapper({ ...first.options, port: 0, flags });
+  await cluster.clock.run(1500);
+
+  await cluster.clock.until(cluster.servers[0]!.start());
+  await cluster.clock.run(20_000);
+  expect(await cluster.passingPorts()).toEqual([]);
 });
 
 test("a failing instance is never listed while it returns to an agent that has lost it", async () => {

@@ -196,5 +196,9 @@ test("the shop writes only to the primary, and follows it to the promoted standb
   await expectNoFailedOrder(async () => {}, SECOND_HOST);
   const stored = await sqlOn(SECOND_HOST, "SELECT id FROM orders");
   expect(orders.filter(({ id }) => id !== undefined && !stored.includes(id))).toEqual([]);
-  expect(await readAppIds(), "the app has not restarted").toBe(appIds);
+  const log = await on(
+    FIRST_HOST,
+    "journalctl --unit=shop@1 --output=cat | grep -i rollcall | tail",
+  );
+  expect(await readAppIds(), `the app has not restarted\n${log}`).toBe(appIds);
 });

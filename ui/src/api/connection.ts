@@ -58,13 +58,18 @@ export async function observeConnection(): Promise<never> {
   }
 }
 
-async function connectionState(): Promise<ConnectionState> {
+/** Asks the agent for the leader of the page's datacenter. */
+export async function connectionState(): Promise<ConnectionState> {
   try {
     const leader = await client.peek().status.leader({ timeoutMs: HEARTBEAT_LIMIT_MS });
     return leader === undefined ? "no-leader" : "connected";
   } catch (error) {
-    if (error instanceof NoAnswerError) return (await agentResponds()) ? "connected" : "no-agent";
     const isOwn = datacenter.peek() === agentSettings.datacenter;
+    if (error instanceof NoAnswerError) {
+      if (!(await agentResponds())) return "no-agent";
+      return isOwn ? "no-leader" : "connected";
+    }
+
     // Any server can name the leader, so the agent's own error means that it reaches none.
     if (isOwn && error instanceof ApiError && error.status === 500) return "no-leader";
 
@@ -75,15 +80,13 @@ async function connectionState(): Promise<ConnectionState> {
 }
 
 /**
- * Whether the agent responds although a request of this page got no response. That happens on the
- * pages of another datacenter that has just failed.
+ * Whether the agent responds although a request of this page got no response. That happens while it
+ * waits for servers that have just failed, so this request needs none.
  */
 async function agentResponds(): Promise<boolean> {
-  if (datacenter.peek() === agentSettings.datacenter) return false;
-  const request = { dc: agentSettings.datacenter, timeoutMs: HEARTBEAT_LIMIT_MS };
   return await client
     .peek()
-    .call("GET /v1/status/leader", request)
+    .call("GET /v1/agent/version", { timeoutMs: HEARTBEAT_LIMIT_MS })
     .then(
       () => true,
       (error: unknown) => !(error instanceof NoAnswerError),

@@ -84,9 +84,10 @@ export async function connectionState(): Promise<ConnectionState> {
  * waits for servers that have just failed, so this request needs none.
  */
 async function agentResponds(): Promise<boolean> {
+  const request = { dc: agentSettings.datacenter, timeoutMs: HEARTBEAT_LIMIT_MS };
   return await client
     .peek()
-    .call("GET /v1/agent/version", { timeoutMs: HEARTBEAT_LIMIT_MS })
+    .call("GET /v1/agent/version", request)
     .then(
       () => true,
       (error: unknown) => !(error instanceof NoAnswerError),

@@ -293,24 +293,29 @@ interface StartedParts {
   readonly markAsLeaving: () => void;
 }
 
-/** Returns the interface through which the agent uses a started server. */
-function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Server {
-  const { platform, logger, config, nodeId, pool, scope, lookup } = setup;
-  const { raft, rpc, wan, leader } = parts;
-  const { requestLimits, delegate, port, bootstrap, clockComparison, markAsLeaving } = started;
-  const { consensus } = raft;
-  const { loop: leaderLoop, routines } = leader;
-  const instances = catalogInstances(parts.store, consensus, platform.scheduler);
-  const leaveOptions: LeaveOptions = {
-    consensus,
+function leaveOptionsOf(setup: ServerSetup, { raft, rpc, leader }: Parts): LeaveOptions {
+  const { platform, logger, config, nodeId, lookup } = setup;
+  return {
+    consensus: raft.consensus,
     lookup,
     rpc,
     clock: platform.clock,
     logger,
     ownId: nodeId,
-    policy: () => routines.autopilotConfig,
+    policy: () => leader.routines.autopilotConfig,
     drainMs: config.leaveDrainTimeMs,
   };
+}
+
+/** Returns the interface through which the agent uses a started server. */
+function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Server {
+  const { platform, logger, nodeId, pool, scope, lookup } = setup;
+  const { raft, wan, leader } = parts;
+  const { requestLimits, delegate, port, bootstrap, clockComparison, markAsLeaving } = started;
+  const { consensus } = raft;
+  const { loop: leaderLoop, routines } = leader;
+  const instances = catalogInstances(parts.store, consensus, platform.scheduler);
+  const leaveOptions = leaveOptionsOf(setup, parts);
 
   return {
     kind: "server",

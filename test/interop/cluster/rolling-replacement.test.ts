@@ -46,15 +46,16 @@ async function stopServer(server: AgentProcess): Promise<void> {
 }
 
 /**
- * Whether a read has failed between two Consul servers. A leader of Consul that leaves fails the
- * consistent reads that it is confirming, and a follower of Consul does not repeat them.
+ * Whether a request has failed between two Consul servers. A leader of Consul that leaves fails the
+ * consistent reads that it is confirming and the writes that arrive as it steps down, and a
+ * follower of Consul does not repeat them.
  */
-function isFaultOfConsul(address: string, error: string): boolean {
+function isFaultOfConsul(address: string, error: string, expected: string): boolean {
   const server = cluster.runningServers.find((one) => one.address === address);
   const areBothConsul = [server, leavingLeader].every(
     (one) => one?.implementation === "consul-1.8",
   );
-  return areBothConsul && error === "rpc error making call: leadership lost while committing log";
+  return areBothConsul && error === `rpc error making call: ${expected}`;
 }
 
 async function startServer(options: AgentOptions): Promise<void> {
@@ -120,7 +121,8 @@ class BackgroundReaders {
       if (read.status === 200 && read.body === this.#value) continue;
       // A read may fail if its server was stopped meanwhile.
       if (!this.#addresses().includes(address)) continue;
-      if (consistency === "&consistent" && isFaultOfConsul(address, read.body)) continue;
+      const isExcused = isFaultOfConsul(address, read.body, "leadership lost while committing log");
+      if (consistency === "&consistent" && isExcused) continue;
       this.failures.push(`${address} ${consistency}: ${read.status} ${read.body}`);
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
@@ -140,6 +142,7 @@ test.each([
   async (count, implementation) => {
     const round = `${count}-to-${implementation}`;
     const writers = new BackgroundWriters(() => available, 4, round);
+    writers.isExcused = (to, error) => isFaultOfConsul(to, error, "node is not the leader");
     const readers = new BackgroundReaders(() => available, "every/before/cas", "second");
     const others = cluster.runningServers.filter((one) => one.implementation !== implementation);
     await replace(others.slice(0, count), implementation);

@@ -10,6 +10,8 @@ export class BackgroundWriters {
   readonly acknowledged = new Map<string, string>();
   /** Errors of the writes that were not acknowledged. */
   failures: string[] = [];
+  /** Selects failed writes that are not recorded. */
+  isExcused: (address: string, error: string) => boolean = () => false;
   readonly #addresses: () => readonly string[];
   readonly #prefix: string;
   readonly #running: Promise<void>[];
@@ -44,7 +46,7 @@ export class BackgroundWriters {
       try {
         const { status, body } = await http(address, `/v1/kv/${key}`, { method: "PUT", body: key });
         if (status === 200 && body.trim() === "true") this.acknowledged.set(key, key);
-        else this.failures.push(body);
+        else if (!this.isExcused(address, body)) this.failures.push(body);
       } catch (error) {
         this.failures.push(String(error));
         await new Promise((resolve) => setTimeout(resolve, 5));

@@ -91,7 +91,12 @@ export {
 export type { KnownServer, PoolMember, RemoteServer } from "./known-server.ts";
 export { callWithLeaderRetry, returningEarly } from "./leader-retry.ts";
 export type { LeaderRetryOptions } from "./leader-retry.ts";
-export { AgentCache, ANY_AGE, type CacheControl } from "./cache/agent-cache.ts";
+export {
+  AgentCache,
+  ANY_AGE,
+  type AgentCacheOptions,
+  type CacheControl,
+} from "./cache/agent-cache.ts";
 export type { CachedQuery, CachedResult, SavedResults } from "./cache/agent-cache.ts";
 export { decodeReply, type Encoding } from "./methods/method.ts";
 export { withOutageDeadline } from "./outage-deadline.ts";

@@ -66,6 +66,8 @@ export interface Client extends AsyncDisposable {
    */
   withOutageDeadline(delegate: Delegate, deadlineMs?: number): Delegate;
   readonly knownServerCount: number;
+  /** Returns for how long all servers have been silent, or 0. See `RpcPool.outageMs`. */
+  readonly outageMs: () => number;
   /** Adds, updates or removes a server after a change of a LAN member. */
   memberChanged(member: PoolMember): void;
   /**
@@ -117,6 +119,7 @@ export function startClient(options: ClientOptions): Client {
     get knownServerCount() {
       return servers.count;
     },
+    outageMs: () => pool.outageMs,
     memberChanged: (member) => {
       const server = knownServer(member);
       if (server === undefined || server.tags.Datacenter !== datacenter) {

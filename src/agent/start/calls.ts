@@ -5,6 +5,7 @@ import {
   AgentCache,
   chainWrappers,
   createFailOpenReporter,
+  type AgentCacheOptions,
   type Delegate,
   type ReportFailOpen,
 } from "../../rpc/index.ts";
@@ -60,10 +61,10 @@ export function createCalls(base: Base, { role, rpcRate, recorder }: Cluster): C
   const internal = chainWrappers(AGENT_CALL_PATH.internal, parts, common);
   const permissions =
     role.permissions && withRecoveryToken(timedPermissions(base, role, role.permissions), config);
-  const cache = startCache(base, common, permissions);
+  const client = role.kind === "client" ? role : undefined;
+  const cache = startCache(base, { delegate: common, permissions, outageMs: client?.outageMs });
 
   const reportFailOpen = createFailOpenReporter(platform.clock, metrics, logger);
-  const client = role.kind === "client" ? role : undefined;
   const dnsParts = { ...parts, cache, reportFailOpen, client };
 
   const delegate = chainWrappers(AGENT_CALL_PATH.api, parts, common);
@@ -95,8 +96,7 @@ export async function restoreCache(
 
 function startCache(
   { scope, platform: { clock, scheduler }, logger, metrics, memory, config }: Base,
-  delegate: Delegate,
-  permissions: PermissionSource | undefined,
+  sources: Pick<AgentCacheOptions, "delegate" | "permissions" | "outageMs">,
 ): AgentCache {
   const warnings = new RepeatLimit(clock);
   const onOutdated = (ageMs: number): void => {
@@ -105,9 +105,7 @@ function startCache(
     const text = "Answering from the agent cache, because no server confirms the result";
     logger.warn(text, { age_s: Math.floor(ageMs / 1000) });
   };
-  return scope.use(
-    new AgentCache({ memory, clock, scheduler, config, delegate, permissions, onOutdated }),
-  );
+  return scope.use(new AgentCache({ ...sources, memory, clock, scheduler, config, onOutdated }));
 }
 
 /** Measures how long a client agent takes to resolve a token. A server measures that itself. */

@@ -97,6 +97,8 @@ export interface AgentCacheOptions {
   readonly delegate: Delegate;
   /** Resolves the tokens of callers. Undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
+  /** Returns for how long all servers have been silent, or 0. Undefined on a server. */
+  readonly outageMs?: (() => number) | undefined;
   /** Called for each returned result that no server could confirm. */
   readonly onOutdated?: (ageMs: number) => void;
 }
@@ -402,8 +404,8 @@ export class AgentCache implements Disposable {
 
   #store(query: CachedQuery, reply: unknown, caller: Entry["caller"]): void {
     if (this.#isClosed) return;
-    const { clock } = this.#options;
-    const last = new LastReply(clock, reply);
+    const { clock, outageMs } = this.#options;
+    const last = new LastReply(clock, reply, outageMs);
     const previous = this.#entries.peek(query.key);
     const firstUsedAt = previous?.firstUsedAt ?? clock.now();
     const entry = { ...query, last, caller, firstUsedAt, usedAt: clock.now() };

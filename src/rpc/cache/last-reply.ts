@@ -20,6 +20,7 @@ type Send<A> = (wait: Wait, signal: AbortSignal) => Promise<A>;
 
 export class LastReply<R> implements Disposable {
   readonly #clock: Clock;
+  readonly #outageMs: () => number;
   readonly #stopped = new AbortController();
   readonly #listeners = new Set<() => void>();
   #reply: R;
@@ -31,8 +32,13 @@ export class LastReply<R> implements Disposable {
   #repliedAt = 0;
   #check: Send<Answer<object>> | undefined;
 
-  constructor(clock: Clock, first: R) {
+  /**
+   * @param outageMs returns for how long all servers have been silent, or 0. A blocking query fails
+   *   much later than that is known, because it tries one server after the other.
+   */
+  constructor(clock: Clock, first: R, outageMs = (): number => 0) {
     this.#clock = clock;
+    this.#outageMs = outageMs;
     this.#reply = first;
     this.#currentAt = clock.now();
   }
@@ -42,11 +48,11 @@ export class LastReply<R> implements Disposable {
   }
 
   get isCurrent(): boolean {
-    return this.#currentAt === undefined;
+    return this.#currentAt === undefined && this.#outageMs() === 0;
   }
 
   get ageMs(): number {
-    return this.#currentAt === undefined ? 0 : this.#clock.now() - this.#currentAt;
+    return this.#currentAt === undefined ? this.#outageMs() : this.#clock.now() - this.#currentAt;
   }
 
   get hasListeners(): boolean {
@@ -55,7 +61,7 @@ export class LastReply<R> implements Disposable {
 
   /** Notes that no blocking query keeps the reply current, until the next reply. */
   startAging(): void {
-    this.#currentAt ??= this.#clock.now();
+    this.#currentAt = this.#clock.now() - this.ageMs;
   }
 
   /**
@@ -86,7 +92,8 @@ export class LastReply<R> implements Disposable {
       },
       onError: () => {
         hasFailed = true;
-        this.#currentAt ??= Math.max(this.#repliedAt, clock.now() - FAILURE_DELAY_MAX_MS);
+        const delayMs = Math.max(FAILURE_DELAY_MAX_MS, this.#outageMs());
+        this.#currentAt ??= Math.max(this.#repliedAt, clock.now() - delayMs);
       },
     });
   }

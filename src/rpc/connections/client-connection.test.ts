@@ -79,6 +79,7 @@ function connect() {
     dial: () => new Promise<Duplex>((resolve) => clock.after(DIAL_MS, () => resolve(clientEnd))),
     waitMaxMs: () => 1_000_000,
     idleSilenceMs: () => 8000,
+    onContact: () => {},
     onGoAway: () => events.push("go away"),
     onClosed: () => events.push("closed"),
     onLost: () => events.push("lost"),

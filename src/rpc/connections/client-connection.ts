@@ -92,6 +92,8 @@ interface ClientConnectionOptions {
   readonly ownAddress: string | undefined;
   readonly incomplete: IncompleteReplies;
   readonly dial: (signal: AbortSignal, type: number) => Promise<Duplex>;
+  /** Called with the time whenever the server shows that the connection works. */
+  readonly onContact: (now: number) => void;
   /** Called when the server asks to reconnect. */
   readonly onGoAway: () => void;
   /** Called when the connection can no longer be used. */
@@ -307,6 +309,7 @@ export class ClientConnection implements Disposable {
       preface: prefaceOf(connection, CONNECTION_TYPE.multiplexed),
       silenceMs: () => (this.#promptCalls > 0 ? 0 : this.#options.idleSilenceMs()),
       grace: this.isDistant ? { graceMs: CUT_GRACE_MS, onSilent } : undefined,
+      onContact: this.#options.onContact,
       onGoAway: () => {
         this.#options.onGoAway();
         this.retire();

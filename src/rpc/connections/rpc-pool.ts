@@ -6,6 +6,7 @@
 import type { MemoryBudget } from "../../limits/index.ts";
 import { SizedCache, type Clock, type Logger, type Scheduler } from "../../platform/index.ts";
 import { isDialTimeout, KEEPALIVE_TIMEOUT, notSent, outcomeOf } from "../call-failure.ts";
+import { KEEPALIVE } from "../yamux/yamux-session.ts";
 import { ClientConnection, CUT_GRACE_MS, type CallOptions } from "./client-connection.ts";
 import { DeltaDecoder, hasDeltas } from "../deltas/reply-deltas.ts";
 import { IncompleteReplies } from "./incomplete-replies.ts";
@@ -107,12 +108,32 @@ export class RpcPool implements AsyncDisposable {
   readonly #replacements = new Set<ClientConnection>();
   readonly #incomplete: IncompleteReplies;
   readonly #deltas: DeltaDecoder;
+  #contactAt: number;
   #isClosed = false;
 
   constructor(options: RpcPoolOptions) {
     this.#options = options;
+    this.#contactAt = options.clock.now();
     this.#incomplete = new IncompleteReplies(options);
     this.#deltas = new DeltaDecoder(options.memory);
+  }
+
+  /**
+   * The time since the last sign of any server. It is 0 while a connection that works could still
+   * be silent for that long.
+   */
+  get outageMs(): number {
+    const { silenceMs, timeoutMs } = KEEPALIVE.dialer;
+    const elapsedMs = this.#options.clock.now() - this.#contactAt;
+    const beforePingMs = elapsedMs - timeoutMs;
+    // Each cached lookup asks, and counting the members is slow, so the fixed bounds come first.
+    if (beforePingMs <= silenceMs) return 0;
+    return beforePingMs > IDLE_SILENCE_MAX_MS || beforePingMs > this.#idleSilenceMs ? elapsedMs : 0;
+  }
+
+  get #idleSilenceMs(): number {
+    const memberCount = this.#options.memberCount?.() ?? 0;
+    return Math.min(IDLE_SILENCE_MAX_MS, (1000 * memberCount) / IDLE_PINGS_PER_S);
   }
 
   /**
@@ -268,8 +289,7 @@ export class RpcPool implements AsyncDisposable {
   }
 
   #newConnection(key: string, server: RemoteServer): ClientConnection {
-    const { clock, logger, dial, datacenter, memberCount, onUnavailable, onRefused } =
-      this.#options;
+    const { clock, logger, dial, datacenter, onUnavailable, onRefused } = this.#options;
     const serverDatacenter = server.datacenter ?? datacenter;
     const connection: ClientConnection = new ClientConnection({
       clock,
@@ -281,8 +301,8 @@ export class RpcPool implements AsyncDisposable {
       dial: (signal, type) =>
         dial(server.address, serverDatacenter, signal, { name: server.name, type }),
       waitMaxMs: (args) => this.#waitMaxMs(args),
-      idleSilenceMs: () =>
-        Math.min(IDLE_SILENCE_MAX_MS, (1000 * (memberCount?.() ?? 0)) / IDLE_PINGS_PER_S),
+      idleSilenceMs: () => this.#idleSilenceMs,
+      onContact: (now) => void (this.#contactAt = now),
       onGoAway: () => onUnavailable?.(server),
       onLost: () => onUnavailable?.(server),
       onRefused: (error) => onRefused?.(server.address, error),

@@ -44,7 +44,7 @@ const QUEUED_MAX = 16_384;
  * has Consul's times. The dialer's are shorter, so that its calls reach another server before the
  * sessions of locks expire. A write may be stuck for as long as both times together.
  */
-const KEEPALIVE = {
+export const KEEPALIVE = {
   dialer: { silenceMs: 4000, timeoutMs: 6000 },
   acceptor: { silenceMs: 30_000, timeoutMs: 10_000 },
 } as const;
@@ -81,6 +81,8 @@ export interface YamuxOptions {
   readonly grace?: Readonly<{ graceMs: number; onSilent: (error: Error) => void }> | undefined;
   /** Returns the listener of a stream that the peer opens, or undefined to reset the stream. */
   readonly accept?: (stream: ByteStream) => StreamEvents | undefined;
+  /** Called with the time whenever the peer shows that the connection works. */
+  readonly onContact?: (now: number) => void;
   /** Called when the peer accepts no more streams. Open ones continue. */
   readonly onGoAway?: () => void;
   /** Called after all streams were closed. The error is undefined if the session was disposed. */
@@ -342,6 +344,7 @@ export class YamuxSession implements Disposable {
   #endSilence(now: number): void {
     if (this.#isUnanswered && !this.#isFrameAnswer) return;
     this.#receivedAt = now;
+    this.#options.onContact?.(now);
     this.#pingDeadline = Infinity;
     this.#isUnanswered = false;
     if (!this.#isSilent || this.#isClosed) return;

@@ -91,6 +91,35 @@ const CATALOG_PATHS = [
 const NAMES = ["db.service.consul", "x.node.consul", "q.query.consul"];
 
 describe("?cached", () => {
+  test.for(["health", "catalog"])(
+    "reports the true age of a %s result while the agent tries three silent servers",
+    async (kind) => {
+      await using world = await startWorld("s1 s2 s3 c1");
+      await world.leader();
+      await world.clock.run(15_000);
+      const client = world.agent("c1");
+      const readAgeS = async (): Promise<number> => {
+        const response = await connect(world, client, "").get(`/v1/${kind}/service/consul?cached`);
+        return Number(headerOf(response, "Age"));
+      };
+      await readAgeS();
+      await world.clock.run(60_000);
+      expect(await readAgeS(), "without changes").toBe(0);
+
+      const servers = ["s1", "s2", "s3"].map((name) => world.agent(name).host);
+      const cut = world.network.links.partition([client.host], servers);
+      await world.clock.run(15_000);
+      for (let cutS = 15; cutS <= 60; cutS += 5) {
+        expect(await readAgeS()).toBeGreaterThanOrEqual(cutS);
+        await world.clock.run(5000);
+      }
+
+      cut[Symbol.dispose]();
+      await world.clock.run(120_000);
+      expect(await readAgeS(), "after the cut").toBe(0);
+    },
+  );
+
   test("returns the last result of each endpoint after a minute without servers", async () => {
     await using dc = await startDatacenter("");
     const paths = [

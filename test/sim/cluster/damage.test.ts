@@ -44,6 +44,13 @@ test("a server whose raft directory was emptied does not return as the same vote
   expect(violation).toBeUndefined();
 });
 
+// The query that refreshes the result is still dialing the next server.
+test("a client agent that reaches no server reports the age of its cache in time", async () => {
+  const { violation, timeline } = await runDamagedDatacenter({ seed: 464_686_327_788 });
+  expect(timeline.join("\n")).toMatch(/port cut c1\n.* to s1, s2, s3, r1/);
+  expect(violation).toBeUndefined();
+});
+
 // The server has a term, but no entries yet, so the two copies of the term are its only files.
 test("a new server that loses all its files one by one is replaced again", async () => {
   const { violation, timeline } = await runDamagedCluster({ seed: 157_176_073_316 });

@@ -127,8 +127,9 @@ playGameDay("failures", [
     name: "The loss of the leader",
     async play({ cluster, fail }) {
       // The leader's name is only known now, so leadership moves to the server that is expected.
-      await cluster.operate(`until rollcall operator raft list-peers | grep '^server-2 .* leader '; do
-        rollcall operator raft transfer-leader; sleep 2; done`);
+      await cluster.operate(`id=$(rollcall operator raft list-peers | awk '$1 == "server-2" { print $2 }')
+        until rollcall operator raft list-peers | grep '^server-2 .* leader '; do
+        rollcall operator raft transfer-leader -id=$id; sleep 2; done`);
       await fail(() => cluster.machines.turnOff(SERVERS[1], "power cut"));
       await cluster.machines.boot(SERVERS[1]);
     },

@@ -94,8 +94,8 @@ async function followGuides(adapt = (text: string) => text): Promise<void> {
     ].map(prepare),
     ...GUIDES.removeDatacenter,
     ...[
-      "! rollcall acl token list | grep dc2",
-      "! grep -rl dc2 secure ~/machines/10.0.0.*/etc/rollcall.d --include='*.hcl'",
+      "! rollcall acl token list | grep -w dc2",
+      "! grep -rlw dc2 secure ~/machines/10.0.0.*/etc/rollcall.d --include='*.hcl'",
       "rollcall secure create-tokens",
     ].map(prepare),
   ]);

@@ -1,6 +1,6 @@
 /**
- * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 50
- * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its chart, and
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about an
+ * hour. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its chart, and
  * the figures of docs/deploy/sizing.md from that file.
  *
  *     CONSUL_1_16=/path/to/consul npx node bench/run.ts [WORKLOAD…]

@@ -86,7 +86,7 @@ function partsOf(results: Results): Record<string, string> {
         Memory: (nodes) => `≈ ${format(memoryGB(nodes), "GB")}`,
         Disk: (nodes) => `≈ ${format(2 * memoryGB(nodes), "GB")}`,
       }),
-      `A client agent uses ${format(figureOf(start, "idle-client"), "MB")} when idle. Under the benchmark's production mix, a steady load of health checks, lookups and writes for 1,000 instances on five agents, it uses ` +
+      `A client agent uses ${format(figureOf(start, "idle-client"), "MB")} when idle. Under the benchmark's production mix, a steady load of health checks, lookups and writes for 1,000 instances on five agents, a newly started agent uses ` +
         `${format(figureOf(mix, "mix-client-memory"), "MB")} and ${format(figureOf(mix, "mix-cpu", "client"), "%")} of a core.`,
       ...(warning === undefined
         ? []

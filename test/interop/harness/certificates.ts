@@ -1,11 +1,8 @@
-/**
- * Creates certificates with `consul tls` of Consul 1.8. Tests that use it need the tag
- * `consul-1_8`.
- */
+/** Creates certificates with `rollcall tls`. */
 import { rmSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { createDirectory } from "./directories.ts";
-import { run } from "./programs.ts";
+import { ROLLCALL, run } from "./programs.ts";
 
 /**
  * A new CA with certificates, in a directory that is deleted on disposal or when the test file
@@ -14,7 +11,7 @@ import { run } from "./programs.ts";
 export class Certificates implements Disposable {
   #directory: string | undefined;
 
-  /** Is created at its first use, so that a skipped file leaves nothing. */
+  /** Is created at its first use, so that a file whose tests don't run leaves nothing. */
   get directory(): string {
     return (this.#directory ??= createDirectory());
   }
@@ -52,7 +49,7 @@ export class Certificates implements Disposable {
   }
 
   async #tls(...args: readonly string[]): Promise<void> {
-    const command = ["env", `--chdir=${this.directory}`, "consul", "tls", ...args];
+    const command = ["env", `--chdir=${this.directory}`, resolve(ROLLCALL), "tls", ...args];
     const { code, stderr } = await run(command);
     if (code !== 0) throw new Error(stderr);
   }

@@ -2,7 +2,6 @@
  * Thousands of clients begin a TLS handshake and do not complete it. Others are still served, and
  * memory stays bounded.
  *
- * @module-tag consul-1_8
  * @module-tag nightly
  */
 import { once } from "node:events";

@@ -3,7 +3,7 @@
  * is new, or Consul has written it.
  *
  * Raise `FORMAT` with each change of the files that an earlier release would misread, and write it
- * before the first such file.
+ * before the first such file. Every later release must still open format 2.
  *
  * | Format | Change                                                                                  |
  * | ------ | --------------------------------------------------------------------------------------- |
@@ -11,10 +11,12 @@
  */
 import { join } from "node:path";
 import { messageOf, RollcallError } from "../errors/index.ts";
-import { PREVIOUS_VERSION, VERSION } from "../model/index.ts";
+import { VERSION } from "../model/index.ts";
 import { verifiedText, withChecksum, type Disk, type Logger } from "../platform/index.ts";
 
 const FORMAT = 2;
+/** The only release that converts a directory of format 1. */
+const CONVERTING_VERSION = "1.2.0";
 
 /** The content of the file `data-format`. All later releases must keep these fields. */
 interface StoredFormat {
@@ -22,9 +24,8 @@ interface StoredFormat {
   /** The release that has given the directory this format. */
   readonly written_by: string;
   /**
-   * The last release that started on the directory, so that a later one can refuse a skipped
-   * upgrade. Releases before 2.0 neither write nor remove it, so it outlasts a rollback unless the
-   * operator deletes the file. It can also be missing or outdated after a start on a full disk.
+   * The last release that started on the directory and recorded itself. Older files lack the field.
+   * It can also be missing or outdated after a start on a full disk.
    */
   readonly last_used_by?: string;
 }
@@ -55,14 +56,14 @@ export async function requireSupportedDataFormat(
       `${pathOf(dataDir)} is damaged. Nothing was changed. If no Rollcall after ${VERSION} has used this directory, delete the file`,
     );
   }
-  // Version 1.3.0 leaves this file as 1.2.0 wrote it. A check of `written_by` would refuse the
-  // directories that were upgraded correctly, so only the format counts.
+  // An upgrade leaves `written_by` as it is. A check of that field would refuse the directories
+  // that were upgraded correctly, so only the format counts.
   if (stored.format === FORMAT) return stored;
   if (stored.format < FORMAT) {
     throw new RollcallError(
       "config/invalid",
       `the data directory ${dataDir} is from Rollcall ${stored.written_by}, which is too old for this version. Nothing was changed. ` +
-        `Upgrade all agents to Rollcall ${PREVIOUS_VERSION} first: see docs/deploy/upgrading.md#upgrade-from-an-older-version`,
+        `Upgrade all agents to Rollcall ${CONVERTING_VERSION} first: see docs/deploy/upgrading.md#upgrade-from-an-older-version`,
     );
   }
   throw new RollcallError(

@@ -1,7 +1,13 @@
 /** Rollcall's version. */
 export const VERSION = "3.0.0";
-/** The earliest version that can run beside this one, and whose data directories this one reads. */
-export const PREVIOUS_VERSION = "2.0.0";
+/**
+ * The last release, which is the earliest version that can run beside this one. It equals `VERSION`
+ * until the next release gets its number.
+ *
+ * It does not limit what this version reads: every later release opens all that 3.0.0 has stored,
+ * without steps through the releases between.
+ */
+export const PREVIOUS_VERSION = "3.0.0";
 /**
  * The compatible Consul release, reported in `/v1/agent/self`, member tags and service metadata.
  */

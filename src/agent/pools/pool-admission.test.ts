@@ -129,13 +129,14 @@ test.each<[Tags, JoiningMember["state"], boolean]>([
   [{ ...SERVER, rollcall: "1.0.0" }, "left", true],
   [{ ...CLIENT, rollcall: "1.0.0" }, "alive", true],
   [{ ...SERVER, rollcall: "1.3.0" }, "alive", false],
-  [{ ...SERVER, rollcall: "2.0.0" }, "alive", true],
+  [{ ...SERVER, rollcall: "2.0.0" }, "alive", false],
+  [{ ...SERVER, rollcall: "3.0.0" }, "alive", true],
   [SERVER, "alive", true],
 ])(
   "refuses only running servers before the previous release: %j, %s",
   (tags, state, isAdmitted) => {
     const admit = () => admitVersions([joining("a", tags, state)]);
     if (isAdmitted) expect(admit).not.toThrow();
-    else expect(admit).toThrow(/runs Rollcall 1\.[03]\.0, .* to Rollcall 2\.0\.0 first/);
+    else expect(admit).toThrow(/runs Rollcall [12]\.\d\.0, .* to Rollcall 3\.0\.0 first/);
   },
 );

@@ -11,7 +11,7 @@ import { AGENT_NODE, run } from "../harness/programs.ts";
 
 export const PREVIOUS_RELEASE = {
   version: PREVIOUS_VERSION,
-  commit: "8ed35ec0a9c4b21d39d97c777051c082cb46ad2e",
+  commit: "d9f77f09782e1e5aeec56c86a6b1799a1261f643",
 } as const;
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));

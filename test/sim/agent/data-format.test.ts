@@ -44,8 +44,8 @@ test("an upgraded agent starts on a full disk, and records its version at the ne
 });
 
 test.each([
-  ['{"format":1,"written_by":"1.0.0"}', /from Rollcall 1\.0\.0, .* to Rollcall 2\.0\.0 first/],
-  ['{"format":1,"written_by":"1.1.0"}', /from Rollcall 1\.1\.0, .* to Rollcall 2\.0\.0 first/],
+  ['{"format":1,"written_by":"1.0.0"}', /from Rollcall 1\.0\.0, .* to Rollcall 1\.2\.0 first/],
+  ['{"format":1,"written_by":"1.1.0"}', /from Rollcall 1\.1\.0, .* to Rollcall 1\.2\.0 first/],
   ['{"format":3,"written_by":"2.0.0"}', /has format 3, .* Use Rollcall 2\.0\.0 or later/],
   ['{"format":"2","written_by":"2.0.0"}', /data-format is damaged/],
   ["null", /data-format is damaged/],

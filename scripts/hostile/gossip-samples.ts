@@ -52,7 +52,7 @@ export function gossipSamples(servers: readonly string[]) {
 /** Tags of a Consul server. */
 function metaOf(name: string) {
   const id = `11111111-1111-4111-8111-11111111111${name.length % 10}`;
-  const versions = { vsn: "2", vsn_min: "2", vsn_max: "3", raft_vsn: "3", build: "1.8.7:" };
+  const versions = { vsn: "2", vsn_min: "2", vsn_max: "3", raft_vsn: "3", build: "1.16.4:" };
   return encodeTags({ role: "consul", dc: "dc1", port: "8300", expect: "3", id, ...versions });
 }
 

@@ -68,7 +68,7 @@ const members = Array.from({ length: AGENTS }, (_, at): GossipMember => {
     Datacenter: "dc1",
     Segment: "",
     NodeID: idOf(at),
-    Build: "1.8.7:",
+    Build: "1.16.4:",
     Acls: "disabled",
   });
   const addr = required(parseIp(hostAt(at)), "the address");

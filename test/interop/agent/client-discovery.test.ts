@@ -1,6 +1,6 @@
 /**
  * The resolver of @rollcall/client and what builds on it, and live configurations, with Rollcall
- * and with Consul 1.8.7.
+ * and with Consul.
  */
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
@@ -34,7 +34,7 @@ const CALLS = IS_FULL_SIZE ? 10_000 : 2000;
 const INSTANCES = nextAddress();
 let lastPort = 9000;
 
-for (const implementation of ["rollcall", "consul-1.8"] as const) {
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
   describe(`with ${implementation}`, { tags: tagsOf(implementation) }, () => {
     const address = nextAddress();
     const client = new Client(`${address}:8500`);

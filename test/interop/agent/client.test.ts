@@ -10,7 +10,7 @@ async function next<T>(watch: Watch<T>): Promise<T> {
   return value;
 }
 
-for (const implementation of ["rollcall", "consul-1.8"] as const) {
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
   describe(`with ${implementation}`, { tags: tagsOf(implementation) }, () => {
     const host = nextAddress();
     const client = new Client({ address: `http://${host}:8500` });

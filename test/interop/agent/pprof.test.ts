@@ -7,14 +7,7 @@
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import {
-  createDirectory,
-  eventually,
-  nextAddress,
-  Program,
-  run,
-  startDevAgent,
-} from "../harness/index.ts";
+import { createDirectory, nextAddress, PROGRAMS, run, startDevAgent } from "../harness/index.ts";
 
 const ADDRESS = nextAddress();
 beforeAll(async () => {
@@ -39,26 +32,21 @@ test.each([
   expect(await top(file)).toMatch(expected);
 });
 
-test("consul debug records profiles", { tags: ["consul-1_8"] }, async () => {
+test("consul debug records profiles", { tags: ["consul-1_16"] }, async () => {
   const output = join(createDirectory(), "debug");
   const flags = [
-    "-duration=1h",
+    "-duration=10s",
     "-interval=5s",
     "-capture=pprof",
     "-archive=false",
     `-output=${output}`,
   ];
-  await using debug = new Program(["consul", "debug", `-http-addr=${ADDRESS}:8500`, ...flags]);
-  const findProfiles = async (): Promise<string> => {
-    const [interval = ""] = readdirSync(output).filter((name) => /^\d+$/.test(name));
-    return join(output, interval);
-  };
-  const directory = await eventually("the profiles of the first interval", findProfiles, (path) =>
-    ["goroutine", "heap", "profile"].every((name) => statSync(join(path, `${name}.prof`)).size > 0),
-  );
-  expect(await debug.kill("SIGINT"), debug.output).toBe(0);
-  expect(debug.output.match(/.*(error|fail).*/gi)).toEqual([
-    expect.stringContaining("due to shutdown signal"),
-  ]);
-  expect(await top(join(directory, "profile.prof"))).toMatch(/^Type: cpu$/m);
+  const command = [PROGRAMS["consul-1.16"], "debug", `-http-addr=${ADDRESS}:8500`, ...flags];
+  const { code, stdout, stderr } = await run(command);
+  expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: "" });
+  const [interval = ""] = readdirSync(output).filter((name) => /^\d/.test(name));
+  for (const file of ["trace.out", `${interval}/goroutine.prof`, `${interval}/heap.prof`]) {
+    expect(statSync(join(output, file)).size, file).toBeGreaterThan(0);
+  }
+  expect(await top(join(output, "profile.prof"))).toMatch(/^Type: cpu$/m);
 });

@@ -15,8 +15,7 @@ import {
 const ROUNDS = IS_FULL_SIZE ? 200 : 3;
 
 for (const [program, implementation] of [
-  ["consul-1.8", "rollcall"],
-  ["consul-1.8", "consul-1.8"],
+  ["consul-1.16", "consul-1.16"],
   ["consul-1.16", "rollcall"],
   ["rollcall", "rollcall"],
 ] as const) {

@@ -3,7 +3,7 @@
  * another Rollcall agent. The blocked agent must mark no member as failed, nor may the others mark
  * it as failed again after its refutation.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  * @module-tag nightly
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -17,7 +17,7 @@ import { fetchAliveMembers } from "./stable-cluster.ts";
 const BLOCKED_MS = 5000;
 
 test("marks no member as failed after its event loop was blocked for five seconds", async () => {
-  await using cluster = await startCluster({ servers: ["rollcall"], clients: ["consul-1.8"] });
+  await using cluster = await startCluster({ servers: ["rollcall"], clients: ["consul-1.16"] });
   const lines: string[] = [];
   const platform = nodePlatform();
   const logger = lineLogger({

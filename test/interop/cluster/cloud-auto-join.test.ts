@@ -21,7 +21,7 @@ import {
 import { Machines } from "../harness/machines.ts";
 
 const API_ADDRESS = nextAddress();
-const IMPLEMENTATIONS = ["rollcall", "consul-1.8"] as const;
+const IMPLEMENTATIONS = ["rollcall", "consul-1.16"] as const;
 const servers: Server[] = [];
 afterAll(() => {
   for (const server of servers) server.close();
@@ -106,7 +106,7 @@ describe("EC2", () => {
   });
 });
 
-describe("Kubernetes", { tags: ["consul-1_8"] }, () => {
+describe("Kubernetes", () => {
   const addresses = [nextAddress(), nextAddress(), nextAddress()];
   const pods = addresses.map((podIP) => ({ status: { phase: "Running", podIP } }));
 

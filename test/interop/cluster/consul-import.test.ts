@@ -35,10 +35,10 @@ const readKey = (agent: AgentProcess, key: string, deadlineMs?: number) =>
   );
 
 describe.each([
-  ["consul-1.8", "BoltDB", []],
-  ["consul-1.16", "BoltDB", []],
-  ["consul-1.16", "the WAL", [WAL]],
-] as const)("%s with %s", (implementation, _, storeFlags) => {
+  ["BoltDB", []],
+  ["the WAL", [WAL]],
+] as const)("Consul with %s", (_, storeFlags) => {
+  const implementation = "consul-1.16";
   const tags = [...tagsOf(implementation), "root-namespaces"];
 
   test(
@@ -74,7 +74,7 @@ describe.each([
       await server.kill("SIGKILL");
 
       const record = readFileSync(join(dataDirectory, "raft", "raft.db"));
-      for (const backend of implementation === "consul-1.16" ? [[], [WAL]] : [[]]) {
+      for (const backend of [[], [WAL]]) {
         server.start({ implementation, flags: [...FLAGS, ...backend] });
         expect(await outputAtExit(server)).toMatch(/Failed to start Raft: (invalid|file size)/);
         // Consul can exit while it rewrites this file, and would refuse its next start for that.

@@ -17,7 +17,7 @@ export const RECORD_SETTINGS = "connect { enabled = true } limits { kv_max_value
  * Writes one round of records, takes a Raft snapshot, and writes another round, which is then only
  * in the log.
  */
-export async function writeEveryRecord({ address, implementation }: AgentProcess): Promise<void> {
+export async function writeEveryRecord({ address }: AgentProcess): Promise<void> {
   const put = (path: string, body?: unknown) => send(address, "PUT", `/v1/${path}`, body);
   await readRoot(address);
   for (const round of ["early", "late"]) {
@@ -29,7 +29,7 @@ export async function writeEveryRecord({ address, implementation }: AgentProcess
     await put("acl/token", { Roles: links });
     await put("acl/auth-method", { ...AUTH_METHOD, Name });
     await put("acl/binding-rule", { ...BINDING_RULE, AuthMethod: Name });
-    if (!implementation.endsWith("1.8")) await new ReleaseRecords(round, VERSION).write(address);
+    await new ReleaseRecords(round, VERSION).write(address);
     // These would expire between two comparisons.
     const sessions = await send<{ ID: string; TTL: string }[]>(address, "GET", "/v1/session/list");
     for (const { ID, TTL } of sessions) if (TTL === "10s") await put(`session/destroy/${ID}`);
@@ -49,22 +49,18 @@ export async function writeEveryRecord({ address, implementation }: AgentProcess
     `catalog/nodes?filter=${encodeURIComponent('Node matches "^s"')}`,
     (text) => !text.includes('"TaggedAddresses":null'),
   );
-  if (!implementation.endsWith("1.8")) {
-    await waitFor("config/api-gateway", (text) => text.match(/"Type":"Accepted"/g)?.length === 2);
-  }
+  await waitFor("config/api-gateway", (text) => text.match(/"Type":"Accepted"/g)?.length === 2);
 }
 
-const words = (text: string): string[] => text.split(/\s+/);
-const PATHS =
-  words(`acl/auth-methods acl/binding-rules acl/policies acl/roles acl/tokens catalog/datacenters catalog/nodes
+const PATHS = `
+  acl/auth-methods acl/binding-rules acl/policies acl/roles acl/tokens catalog/datacenters catalog/nodes
   catalog/services config/ingress-gateway config/proxy-defaults config/service-defaults config/service-resolver
   config/service-router config/service-splitter config/terminating-gateway connect/ca/configuration connect/ca/roots
   connect/intentions coordinate/nodes health/state/any kv/?recurse operator/autopilot/configuration operator/keyring query
-  session/list status/peers`);
-/** Consul 1.8 lacks these. */
-const LATER_PATHS =
-  words(`config/api-gateway config/exported-services config/http-route config/inline-certificate
-  config/jwt-provider config/mesh config/service-intentions config/tcp-route peerings`);
+  session/list status/peers config/api-gateway config/exported-services config/http-route config/inline-certificate
+  config/jwt-provider config/mesh config/service-intentions config/tcp-route peerings`
+  .trim()
+  .split(/\s+/);
 
 export type Lists = Readonly<Record<string, unknown>>;
 
@@ -76,22 +72,14 @@ function withoutServerIndexes(value: unknown): unknown {
   return JSON.parse(text.replaceAll(/(?<="(Create|Modify)Index":)\d+/g, "0"));
 }
 
-/**
- * Returns the responses by path, from the server's own state, without the keys of `KeyLoad`.
- *
- * @param writer the program that has written the records
- */
-export async function readEveryList(
-  { address, implementation }: AgentProcess,
-  writer = implementation,
-): Promise<Lists> {
+/** Returns the responses by path, from the server's own state, without the keys of `KeyLoad`. */
+export async function readEveryList({ address }: AgentProcess): Promise<Lists> {
   const lists: Record<string, unknown> = {};
   const read = async (path: string): Promise<void> => {
     const query = `${path.includes("?") ? "&" : "?"}stale`;
     lists[path] = withoutServerIndexes(await send(address, "GET", `/v1/${path}${query}`));
   };
-  const isLegacy = writer.endsWith("1.8");
-  for (const path of isLegacy ? PATHS : [...PATHS, ...LATER_PATHS]) await read(path);
+  for (const path of PATHS) await read(path);
   for (const name of Object.keys(lists["catalog/services"] as object)) {
     for (const path of ["catalog/service", "health/service", "health/checks"]) {
       await read(`${path}/${name}`);
@@ -117,12 +105,8 @@ export async function readEveryList(
   (lists["status/peers"] as string[]).sort();
   // Consul sorts the conditions in its memory when it compares them. Its log has another order.
   type Gateway = { Status: { Conditions: { Type: string }[] } };
-  for (const { Status } of (lists["config/api-gateway"] ?? []) as Gateway[]) {
+  for (const { Status } of lists["config/api-gateway"] as Gateway[]) {
     Status.Conditions.sort((a, b) => a.Type.localeCompare(b.Type));
-  }
-  // Consul 1.8 sorts these by ID, and later versions by name.
-  for (const path of isLegacy ? ["acl/policies", "acl/roles"] : []) {
-    (lists[path] as { Name: string }[]).sort((a, b) => a.Name.localeCompare(b.Name));
   }
   return lists;
 }

@@ -49,7 +49,7 @@ async function register({ catalog }: Client, Service: string, instance: string, 
   });
 }
 
-for (const implementation of ["rollcall", "consul-1.8", "consul-1.16"] as const) {
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
   test.concurrent(
     `with ${implementation}`,
     { tags: tagsOf(implementation) },
@@ -132,10 +132,8 @@ for (const implementation of ["rollcall", "consul-1.8", "consul-1.16"] as const)
         MeshGateway: { Mode: "local" },
         Expose: { Paths: [{ Path: "/a", LocalPathPort: 1, ListenerPort: 2 }] },
         Meta: { team: "a" },
-        ...(implementation !== "consul-1.8" && {
-          LocalRequestTimeoutMs: 1500,
-          UpstreamConfig: { Defaults: { PassiveHealthCheck, Limits: { MaxConnections: 0 } } },
-        }),
+        LocalRequestTimeoutMs: 1500,
+        UpstreamConfig: { Defaults: { PassiveHealthCheck, Limits: { MaxConnections: 0 } } },
       });
       const before = await read("full");
       await command("full");

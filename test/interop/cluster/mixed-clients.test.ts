@@ -2,19 +2,19 @@
  * Tests a Consul client agent with Rollcall servers, and a Rollcall client agent with Consul
  * servers.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  * @module-tag nightly
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { downloadSnapshot, expectSameResponses } from "../harness/compare-servers.ts";
-import { eventually, run, type AgentProcess, type Cluster } from "../harness/index.ts";
+import { eventually, PROGRAMS, run, type AgentProcess, type Cluster } from "../harness/index.ts";
 import { writeEverything } from "../harness/write-everything.ts";
 import { dig } from "./dig.ts";
 import { addressesOf, put, startStableCluster, waitUntilHealthy } from "./stable-cluster.ts";
 
 const DATACENTERS = [
-  ["consul-1.8", "rollcall"],
-  ["rollcall", "consul-1.8"],
+  ["consul-1.16", "rollcall"],
+  ["rollcall", "consul-1.16"],
 ] as const;
 
 const WEB = {
@@ -80,39 +80,38 @@ describe.each(DATACENTERS)(
 
     test("all agents return the same members and the same catalog", async () => {
       const tables = await Promise.all(
-        cluster.agents.map((at) => run(["consul", "members", `-http-addr=${at.address}:8500`])),
+        cluster.agents.map((at) =>
+          run([PROGRAMS["consul-1.16"], "members", `-http-addr=${at.address}:8500`]),
+        ),
       );
       for (const { stdout } of tables) expect(stdout).toBe(tables[0]?.stdout);
-      const build = clientImplementation === "rollcall" ? "1.16.\\d+" : "1.8.7";
       expect(tables[0]?.stdout).toMatch(
         new RegExp(
-          `^client +${client.address}:8301 +alive +client +${build} +2 +dc1 +<default>$`,
+          `^client +${client.address}:8301 +alive +client +1\\.16\\.4 +2 +dc1 +default +<default>$`,
           "m",
         ),
       );
       await expectSameData();
     });
 
-    if (clientImplementation !== "consul-1.8") {
-      test("the client counts nodes and instances, although its servers have no method for it", async () => {
-        const { status, body } = await client.request("/v1/operator/usage?global");
-        expect(status).toBe(200);
-        expect((JSON.parse(body) as { readonly Usage: unknown }).Usage).toMatchObject({
-          dc1: { Nodes: 4, Services: 1, ServiceInstances: 3, BillableServiceInstances: 0 },
-        });
-        const state = await eventually(
-          "autopilot reports healthy servers",
-          () => client.request("/v1/operator/autopilot/state"),
-          (response) => (response.json() as { readonly Healthy: boolean }).Healthy,
-        );
-        const { Voters, Servers } = JSON.parse(state.body) as {
-          readonly Voters: readonly string[];
-          readonly Servers: object;
-        };
-        expect([...Voters].sort()).toEqual(Object.keys(Servers).sort());
-        expect(Voters).toHaveLength(3);
+    test("the client returns the numbers of nodes and instances, and the state of autopilot", async () => {
+      const { status, body } = await client.request("/v1/operator/usage?global");
+      expect(status).toBe(200);
+      expect((JSON.parse(body) as { readonly Usage: unknown }).Usage).toMatchObject({
+        dc1: { Nodes: 4, Services: 1, ServiceInstances: 3, BillableServiceInstances: 0 },
       });
-    }
+      const state = await eventually(
+        "autopilot reports healthy servers",
+        () => client.request("/v1/operator/autopilot/state"),
+        (response) => (response.json() as { readonly Healthy: boolean }).Healthy,
+      );
+      const { Voters, Servers } = JSON.parse(state.body) as {
+        readonly Voters: readonly string[];
+        readonly Servers: object;
+      };
+      expect([...Voters].sort()).toEqual(Object.keys(Servers).sort());
+      expect(Voters).toHaveLength(3);
+    });
 
     test("all agents return the same data after writes of every kind through the client", async () => {
       await writeEverything({ address: client.address, round: "by-client" }, "withoutMesh");

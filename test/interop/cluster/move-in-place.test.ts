@@ -3,7 +3,7 @@
  * directories. Then they go back as docs/migrate/back-to-consul.md says. All have ACLs, TLS and a
  * gossip key.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -15,11 +15,9 @@ import {
   createDirectory,
   eventually,
   PROGRAMS,
-  tagsOf,
   TEST_TIMEOUT_MS,
   type AgentProcess,
 } from "../harness/index.ts";
-import { withoutLaterFields } from "../harness/later-fields.ts";
 import { readEveryList, RECORD_SETTINGS, writeEveryRecord, type Lists } from "./every-record.ts";
 import { deleteSecrets, expectNoSecrets } from "./history-after-move.ts";
 import { findLostKeys, KeyLoad } from "./key-load.ts";
@@ -34,7 +32,6 @@ beforeAll(async () => {
 });
 
 interface Source {
-  readonly consul: "consul-1.8" | "consul-1.16";
   readonly store: "boltdb" | "wal";
   readonly signal: "SIGTERM" | "SIGKILL";
   /** A server leaves on SIGTERM, as with later versions of the official Helm chart. */
@@ -47,31 +44,6 @@ interface Source {
  */
 const withoutEntryHashes = (lists: Lists): unknown =>
   JSON.parse(JSON.stringify(lists).replaceAll(/"Hash":\d+/g, '"Hash":0'));
-
-type Item = Readonly<Record<string, unknown>>;
-const REWRITTEN = { Hash: "", CreateIndex: 0, ModifyIndex: 0 };
-
-/**
- * Omits what an upgrade from Consul 1.8 changes in the lists. The leader writes the intentions and
- * the initial token again, and adds a policy and the metadata of its own version.
- */
-function withoutUpgrade(lists: Lists): unknown {
-  const itemsOf = (path: string) => lists[path] as readonly Item[];
-  const json = JSON.stringify({
-    ...lists,
-    "acl/policies": itemsOf("acl/policies").filter(
-      ({ Name }) => Name !== "builtin/global-read-only",
-    ),
-    "acl/tokens": itemsOf("acl/tokens").map((token) => ({
-      ...token,
-      ...(token["Description"] === "Master Token" && REWRITTEN),
-      SecretID: "",
-    })),
-    "connect/intentions": itemsOf("connect/intentions").map((one) => ({ ...one, ...REWRITTEN })),
-  });
-  const ofServers = /(?<="(grpc_tls_port|read_replica)":")\w+|(?<="version":")1\.(16\.4|8\.7)/g;
-  return withoutLaterFields(JSON.parse(json.replaceAll(ofServers, "")));
-}
 
 class InPlaceCluster extends Cluster {
   readonly #source: Source;
@@ -86,7 +58,7 @@ class InPlaceCluster extends Cluster {
       encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
       acl { enabled = true default_policy = "deny" enable_token_persistence = true tokens { master = "${TOKEN}" } }`;
     super({
-      servers: Array.from({ length: serverCount }, () => source.consul),
+      servers: Array.from({ length: serverCount }, () => "consul-1.16" as const),
       flags: [...(serverCount > 1 ? STABLE_FLAGS : []), `-hcl=${settings}`],
     });
     this.#source = source;
@@ -130,12 +102,10 @@ class InPlaceCluster extends Cluster {
     await waitUntilHealthy(this);
     for (const server of this.servers) {
       const { address } = server;
-      const comparable = (lists: Lists): unknown => {
-        if (this.#source.consul === "consul-1.8") return withoutUpgrade(lists);
-        return server.implementation === "rollcall" ? lists : withoutEntryHashes(lists);
-      };
+      const comparable = (lists: Lists): unknown =>
+        server.implementation === "rollcall" ? lists : withoutEntryHashes(lists);
       await expect
-        .poll(async () => comparable(await readEveryList(server, this.#source.consul)), {
+        .poll(async () => comparable(await readEveryList(server)), {
           interval: 500,
         })
         .toEqual(comparable(this.#lists));
@@ -160,7 +130,6 @@ async function moveOneServer(source: Source): Promise<void> {
   await cluster.fill();
   await using load = new KeyLoad([server.address]);
   await load.waitForProgress();
-  const beforeMove = structuredClone(load.acknowledged);
   await cluster.moveToRollcall([server]);
   await load.waitForProgress();
   await load[Symbol.asyncDispose]();
@@ -170,7 +139,7 @@ async function moveOneServer(source: Source): Promise<void> {
   const file = join(createDirectory(), "back.snap");
   await snapshot(server, "save", file);
   await server.kill(source.signal);
-  server.start({ implementation: source.consul });
+  server.start({ implementation: "consul-1.16" });
   await eventually("Consul refuses Rollcall's log", async () => !server.isRunning, Boolean);
   // The failed start can have emptied this file.
   rmSync(join(server.dataDirectory, "server_metadata.json"), { force: true });
@@ -180,11 +149,6 @@ async function moveOneServer(source: Source): Promise<void> {
   await waitUntilHealthy(cluster).catch((cause: unknown) => {
     throw new Error(`Consul does not start with its own files:\n${server.output}`, { cause });
   });
-  // Consul 1.8 cannot read the snapshot, and so has only the data from the time of the move.
-  if (source.consul === "consul-1.8") {
-    await cluster.expectAllData({ acknowledged: beforeMove });
-    return;
-  }
   await snapshot(server, "restore", file);
   await cluster.expectAllData(load);
 }
@@ -194,22 +158,20 @@ async function moveThreeServers(source: Source): Promise<void> {
   await cluster.fill();
   await using load = new KeyLoad(addressesOf(cluster.servers));
   await load.waitForProgress();
-  // The way back to Consul 1.8 ends with its last server.
-  const moved = cluster.servers.slice(source.consul === "consul-1.8" ? 1 : 0);
   // The guide moves the leader last. A StatefulSet moves it at any time.
-  for (const server of moved) {
+  for (const server of cluster.servers) {
     await cluster.moveToRollcall([server]);
     await load.waitForProgress();
     await cluster.expectAllData(load);
   }
-  for (const server of moved) {
+  for (const server of cluster.servers) {
     const others = cluster.servers.filter((one) => one !== server);
     await server.kill(source.signal);
     const { address } = await cluster.waitForLeader();
     if (!source.leaves) await send(address, "PUT", `/v1/agent/force-leave/${server.name}`);
     await cluster.waitForVoters(others);
     moveFolder(server, "raft", "raft.rollcall");
-    server.start({ implementation: source.consul });
+    server.start({ implementation: "consul-1.16" });
     await waitUntilHealthy(cluster);
     await load.waitForProgress();
   }
@@ -227,32 +189,23 @@ async function moveAllAtOnce(source: Source): Promise<void> {
 }
 
 const SOURCES: readonly Source[] = (["SIGKILL", "SIGTERM"] as const).flatMap((signal) => [
-  { consul: "consul-1.8", store: "boltdb", signal },
-  { consul: "consul-1.16", store: "boltdb", signal },
-  { consul: "consul-1.16", store: "wal", signal },
+  { store: "boltdb", signal },
+  { store: "wal", signal },
 ]);
 
 /** Three servers move there and back, and each move waits until the cluster is healthy again. */
 const MOVES_TIMEOUT_MS = TEST_TIMEOUT_MS + 6 * 30_000;
 
 for (const source of SOURCES) {
-  const { consul, store, signal } = source;
-  const isLegacy = consul === "consul-1.8";
-  const tags = [...tagsOf(consul), ...(isLegacy && signal === "SIGTERM" ? ["nightly"] : [])];
-  describe(`${consul} with ${store}, after ${signal}`, { tags }, () => {
+  describe(`Consul with ${source.store}, after ${source.signal}`, () => {
     test("one server moves, and goes back", () => moveOneServer(source));
-    test(
-      "three servers move one at a time, and go back",
-      { tags: isLegacy ? ["nightly"] : [], timeout: MOVES_TIMEOUT_MS },
-      () => moveThreeServers(source),
+    test("three servers move one at a time, and go back", { timeout: MOVES_TIMEOUT_MS }, () =>
+      moveThreeServers(source),
     );
     test("three servers move at once", { tags: ["nightly"] }, () => moveAllAtOnce(source));
   });
 }
 
-test(
-  "three servers that leave on SIGTERM move, and go back",
-  { tags: ["consul-1_16"], timeout: MOVES_TIMEOUT_MS },
-  () =>
-    moveThreeServers({ consul: "consul-1.16", store: "boltdb", signal: "SIGTERM", leaves: true }),
+test("three servers that leave on SIGTERM move, and go back", { timeout: MOVES_TIMEOUT_MS }, () =>
+  moveThreeServers({ store: "boltdb", signal: "SIGTERM", leaves: true }),
 );

@@ -2,7 +2,7 @@
  * Tests the tasks of an operator on a cluster of two Rollcall servers and a Consul server: backup,
  * restore, leadership transfer, removal of a server, and recovery after the loss of the quorum.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,13 +11,16 @@ import {
   createDirectory,
   eventually,
   fetchRaftServers,
+  PROGRAMS,
   ROLLCALL,
   run,
+  type CommandResult,
   type AgentProcess,
   type Cluster,
 } from "../harness/index.ts";
 import { fetchAliveMembers, put, startStableCluster, waitUntilHealthy } from "./stable-cluster.ts";
 
+const CONSUL = PROGRAMS["consul-1.16"];
 const KEYS = ["k/s1", "k/s2", "k/s3"];
 let cluster: Cluster;
 let s1: AgentProcess;
@@ -25,7 +28,7 @@ let s2: AgentProcess;
 let consul: AgentProcess;
 
 beforeAll(async () => {
-  const servers = ["rollcall", "rollcall", "consul-1.8"] as const;
+  const servers = ["rollcall", "rollcall", "consul-1.16"] as const;
   cluster = await startStableCluster({ servers });
   [s1, s2, consul] = [cluster.agent("s1"), cluster.agent("s2"), cluster.agent("s3")];
   await makeLeader(s1);
@@ -45,12 +48,6 @@ async function waitForKeys(keys: readonly string[], servers = cluster.servers): 
 }
 
 async function makeLeader(server: AgentProcess): Promise<void> {
-  // Consul 1.8.7 cannot transfer its leadership.
-  if ((await cluster.waitForLeader()) === consul) {
-    await consul.kill("SIGKILL");
-    await cluster.waitForLeader();
-    consul.start();
-  }
   if ((await waitUntilHealthy(cluster)) === server) return;
   const id = `-id=${await idOf(server)}`;
   const result = await run([ROLLCALL, "operator", "raft", "transfer-leader", httpAddr(s1), id]);
@@ -62,6 +59,12 @@ async function makeLeader(server: AgentProcess): Promise<void> {
   );
 }
 
+/** The log can grow between two commands. */
+const withoutProgress = (result: CommandResult): CommandResult => ({
+  ...result,
+  stdout: result.stdout.replace(/\d+ +(-|\d+ commits?)$/gm, "#"),
+});
+
 test("list-peers prints the same as Consul's command, for every server, with and without -stale", async () => {
   for (const server of cluster.servers) {
     const fetchVoters = async () =>
@@ -71,11 +74,9 @@ test("list-peers prints the same as Consul's command, for every server, with and
       .toMatchObject({ Servers: cluster.servers.map(() => ({ Voter: true })) });
     for (const flags of [[], ["-stale"]]) {
       const args = ["operator", "raft", "list-peers", httpAddr(server), ...flags];
-      const expected = await run(["consul", ...args]);
+      const expected = await run([CONSUL, ...args]);
       const actual = await run([ROLLCALL, ...args]);
-      // Later versions of Consul print two more columns.
-      const stdout = actual.stdout.replace(/ +(Commit Index.*|\d+ +(-|\d+ commits?))$/gm, "");
-      expect({ ...actual, stdout }, `${actual.stdout}${expected.stdout}`).toEqual(expected);
+      expect(withoutProgress(actual)).toEqual(withoutProgress(expected));
       expect(actual.stdout.split("\n")).toHaveLength(cluster.servers.length + 2);
     }
   }
@@ -124,8 +125,8 @@ test("saves and restores the leader's snapshot through a follower", async () => 
   }
   for (const [server, program] of [
     [s2, ROLLCALL],
-    [consul, "consul"],
-    [s2, "consul"],
+    [consul, CONSUL],
+    [s2, CONSUL],
   ] as const) {
     const saved = await run([program, "snapshot", "save", httpAddr(server), file]);
     expect(saved.stderr, server.name).toBe("");

@@ -14,7 +14,7 @@ const HEALTH = "/v1/health/service/db?cached";
 const acl = (tokens: string): string =>
   `acl { enabled = true, default_policy = "deny", tokens { ${tokens} } }`;
 
-for (const implementation of ["rollcall", "consul-1.8", "consul-1.16"] as const) {
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
   const tags = ["dig", ...tagsOf(implementation)];
   test(
     `answers DNS after a restart without its server of ${implementation}`,

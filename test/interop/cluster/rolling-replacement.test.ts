@@ -3,7 +3,7 @@
  * the last one, it goes back once. Clients write and read all the time: no acknowledged write is
  * lost, and no read fails that involves a Rollcall server.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  * @module-tag nightly
  */
 import { beforeAll, expect, test } from "vitest";
@@ -27,7 +27,7 @@ let leavingLeader: AgentProcess | undefined;
 
 beforeAll(async () => {
   cluster = await startStableCluster({
-    servers: ["consul-1.8", "consul-1.8", "consul-1.8"],
+    servers: ["consul-1.16", "consul-1.16", "consul-1.16"],
     // A read waits for a whole election.
     flags: ['-hcl=limits { kv_max_value_size = 4000000 } performance { rpc_hold_timeout = "30s" }'],
   });
@@ -53,7 +53,7 @@ async function stopServer(server: AgentProcess): Promise<void> {
 function isFaultOfConsul(address: string, error: string, expected: string): boolean {
   const server = cluster.runningServers.find((one) => one.address === address);
   const areBothConsul = [server, leavingLeader].every(
-    (one) => one?.implementation === "consul-1.8",
+    (one) => one?.implementation === "consul-1.16",
   );
   return areBothConsul && error === `rpc error making call: ${expected}`;
 }
@@ -135,7 +135,7 @@ const EXPECTED_ERRORS =
 
 test.each([
   [2, "rollcall"],
-  [2, "consul-1.8"],
+  [2, "consul-1.16"],
   [3, "rollcall"],
 ] as const)(
   "replaces %i servers by %s without a failed read or a lost write",
@@ -170,9 +170,3 @@ test.each([
     await expectSameResponses(addresses);
   },
 );
-
-test("does not add a server of Consul 1.8 after the last one has left", async () => {
-  const leader = await cluster.waitForLeader();
-  cluster.addServer({ implementation: "consul-1.8" });
-  await expect.poll(() => leader.output).toContain("The server is too old for the state");
-});

@@ -1,23 +1,17 @@
 /**
- * Restores snapshots of Consul 1.8 in Rollcall, by command and over HTTP, and compares all records.
+ * Restores snapshots of Consul in Rollcall, by command and over HTTP, and compares all records.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { readArchive } from "../../../src/server/snapshot/index.ts";
 import { decodeSnapshot } from "../../../src/server/state/index.ts";
-import {
-  createDirectory,
-  ROLLCALL,
-  run,
-  type AgentProcess,
-  type CommandResult,
-} from "../harness/index.ts";
-import { withoutLaterFields } from "../harness/later-fields.ts";
+import { createDirectory, PROGRAMS, ROLLCALL, run, type AgentProcess } from "../harness/index.ts";
 import { startStableCluster } from "./stable-cluster.ts";
 
+const CONSUL = PROGRAMS["consul-1.16"];
 const BACKUP = new URL("../../../src/server/snapshot/testdata/backup.snap", import.meta.url);
 
 let consul: AgentProcess;
@@ -31,7 +25,7 @@ beforeAll(async () => {
   const start = async (name: string, implementation: AgentProcess["implementation"]) =>
     (await startStableCluster({ servers: [{ name, implementation }], flags })).agent(name);
   [consul, rollcall] = await Promise.all([
-    start("consul", "consul-1.8"),
+    start("consul", "consul-1.16"),
     start("rollcall", "rollcall"),
   ]);
 });
@@ -127,12 +121,12 @@ test("keeps all records when a Consul snapshot is restored in Rollcall, saved th
 
   for (const [program, server, from, to] of [
     [ROLLCALL, rollcall, "consul.snap", "rollcall.snap"],
-    ["consul", rollcall, "rollcall.snap", "rollcall-2.snap"],
+    [CONSUL, rollcall, "rollcall.snap", "rollcall-2.snap"],
   ] as const) {
     const at = `-http-addr=${server.address}:8500`;
     const restored = await run([program, "snapshot", "restore", at, fileOf(from)]);
     expect([to, restored.stdout, restored.stderr]).toEqual([to, "Restored snapshot\n", ""]);
-    const again = await run(["consul", "snapshot", "save", at, fileOf(to)]);
+    const again = await run([CONSUL, "snapshot", "save", at, fileOf(to)]);
     expect([to, again.code, again.stderr]).toEqual([to, 0, ""]);
     expect(recordsOf(await tablesOf(fileOf(to)))).toEqual(
       recordsOf(await tablesOf(fileOf("consul.snap"))),
@@ -153,7 +147,7 @@ test("Consul and Rollcall return the same HTTP responses after restoring the sam
     });
     responses.push(await Promise.all(read));
   }
-  expect(withoutLaterFields(responses[1])).toEqual(withoutLaterFields(responses[0]));
+  expect(responses[1]).toEqual(responses[0]);
 });
 
 test("a blocking query returns after a restore", async () => {
@@ -186,19 +180,12 @@ test.each([
   expect(responses[1]).toEqual(responses[0]);
 });
 
-/** Later versions of Consul indent the fields, and print a table of the records after them. */
-const withoutTable = ({ code, stdout, stderr }: CommandResult): CommandResult => ({
-  code,
-  stdout: stdout.replace(/^ (?=\S)/gm, "").replace(/^Type +Count[^]*/m, ""),
-  stderr,
-});
-
 test("snapshot inspect prints the same as Consul's command, for valid, invalid and missing files", async () => {
   for (const name of ["consul.snap", "rollcall.snap", "missing.snap"]) {
     const [expected, actual] = await Promise.all(
-      ["consul", ROLLCALL].map((program) => run([program, "snapshot", "inspect", fileOf(name)])),
+      [CONSUL, ROLLCALL].map((program) => run([program, "snapshot", "inspect", fileOf(name)])),
     );
-    expect(actual && withoutTable(actual)).toEqual(expected);
+    expect(actual).toEqual(expected);
   }
 });
 

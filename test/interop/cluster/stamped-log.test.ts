@@ -56,7 +56,6 @@ const RARE = ["05-Tombstone-reap", "11-ACLBootstrap", "30-FederationState-upsert
 const TYPES = Object.entries(COMMANDS).filter(
   ([type, { codec }]) => !codec.isProtobuf && type !== "ACL" && type !== "ExpireKeys",
 );
-const LAST_CODE_OF_1_8 = 30;
 
 /** Adds commands to the log of a server that is stopped. It commits them after its start. */
 async function append({ dataDirectory }: AgentProcess, commands: readonly Command[]) {
@@ -69,12 +68,12 @@ async function append({ dataDirectory }: AgentProcess, commands: readonly Comman
   }
 }
 
-async function writeEachType(address: string, Name: string, isLegacy: boolean): Promise<void> {
+async function writeEachType(address: string, Name: string): Promise<void> {
   await writeEverything({ address, round: Name }, "withoutMesh");
   await writeEverything({ address, round: Name }, "mesh");
   await expectLeafOf(await readRoot(address), address, Name);
   const vips = { Service: `mesh-${Name}`, ManualVIPs: ["10.0.0.1"] };
-  if (!isLegacy) await send(address, "PUT", "/v1/internal/service-virtual-ip", vips);
+  await send(address, "PUT", "/v1/internal/service-virtual-ip", vips);
   const created: string[] = [];
   for (const [kind, body, field] of [
     ["policy", { Name }, "ID"],
@@ -129,7 +128,6 @@ async function waitForHistoryFile({ dataDirectory }: AgentProcess, name: string)
 }
 
 async function moveAndGoBack(other: AgentOptions): Promise<void> {
-  const isLegacy = other.implementation === "consul-1.8";
   const flags = [...STABLE_FLAGS, SETTINGS];
   await using cluster = new Cluster({ servers: [other], flags, token: TOKEN });
   const first = cluster.agent("s1");
@@ -138,26 +136,21 @@ async function moveAndGoBack(other: AgentOptions): Promise<void> {
   const rollcall = cluster.addServer("rollcall");
   const { address } = rollcall;
   await waitUntilHealthy(cluster);
-  // The way back to Consul 1.8 would end with its last server, so that server stays.
-  if (!isLegacy) {
-    // The connection can close before the response.
-    await first.request("/v1/agent/leave", { method: "PUT" }).catch(() => {});
-    await eventually("the first server exits", async () => !first.isRunning, Boolean);
-    await cluster.waitForVoters();
-    await expectNoSecrets(rollcall);
-  }
-
-  await writeEachType(address, "before", isLegacy);
-  await Promise.all(cluster.runningServers.map((server) => server.kill("SIGKILL")));
-  // With the longer log, Rollcall wins the next election.
-  await append(rollcall, isLegacy ? RARE : [...RARE, systemMetadataCommand("test", "stamped")]);
-  rollcall.start();
-  if (isLegacy) first.start();
+  // The connection can close before the response.
+  await first.request("/v1/agent/leave", { method: "PUT" }).catch(() => {});
+  await eventually("the first server exits", async () => !first.isRunning, Boolean);
+  await cluster.waitForVoters();
   await expectNoSecrets(rollcall);
 
-  const returned = isLegacy ? first : cluster.addServer(other);
+  await writeEachType(address, "before");
+  await rollcall.kill("SIGKILL");
+  await append(rollcall, [...RARE, systemMetadataCommand("test", "stamped")]);
+  rollcall.start();
+  await expectNoSecrets(rollcall);
+
+  const returned = cluster.addServer(other);
   expect(await waitUntilHealthy(cluster)).toBe(rollcall);
-  await writeEachType(address, "after", isLegacy);
+  await writeEachType(address, "after");
   const page = await send<HistoryPage>(address, "GET", "/v1/history?prefix=every/after/&limit=1");
   expect(page.Changes, "the gate is open").toMatchObject([
     { Author: { AccessorID: expect.any(String) } },
@@ -168,9 +161,8 @@ async function moveAndGoBack(other: AgentOptions): Promise<void> {
 
   // Before the comparison, which makes Consul take a snapshot.
   await Promise.all([rollcall.kill("SIGKILL"), returned.kill("SIGKILL")]);
-  const expected = TYPES.filter(([, { code }]) => !isLegacy || code <= LAST_CODE_OF_1_8);
   expect(await readStampedTypes(rollcall)).toEqual(
-    new Set([...expected.map(([type]) => type), "chunks"]),
+    new Set([...TYPES.map(([type]) => type), "chunks"]),
   );
   for (const server of [rollcall, returned]) server.start();
   await waitUntilHealthy(cluster);
@@ -187,10 +179,6 @@ async function moveAndGoBack(other: AgentOptions): Promise<void> {
   await waitUntilHealthy(cluster);
   await expectEqualStates(rollcall);
 }
-
-test("Consul 1.8.7 applies stamped commands", { tags: ["consul-1_8", "nightly"] }, () =>
-  moveAndGoBack({ implementation: "consul-1.8" }),
-);
 
 test("Consul 1.16.4 applies stamped commands", { tags: ["consul-1_16"] }, () =>
   moveAndGoBack({ implementation: "consul-1.16" }),

@@ -3,7 +3,7 @@
  * one of Consul with a single server, and a client in each. Requests with `?dc=` are forwarded in
  * all directions.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  * @module-tag dig
  */
 import { createServer, type Server } from "node:net";
@@ -29,7 +29,7 @@ const DATACENTERS = {
     implementation: "rollcall",
     serverFlags: ['-hcl=replicate { prefix = "central/" from = "dc1" }'],
   },
-  dc3: { servers: ["s1-dc3"], implementation: "consul-1.8", serverFlags: [] },
+  dc3: { servers: ["s1-dc3"], implementation: "consul-1.16", serverFlags: [] },
 } as const;
 type DatacenterName = keyof typeof DATACENTERS;
 
@@ -184,13 +184,9 @@ test.each(NAMES)("installs and removes gossip keys in all datacenters through %s
   await waitForKeyCounts(["WAN 7 7", "dc1 4 4", "dc2 4 4", "dc3 2 2"]);
   await change("DELETE");
   await waitForKeyCounts(["WAN 7 0", "dc1 4 0", "dc2 4 0", "dc3 2 0"]);
-  // A client of Consul passes the request to a server only since 1.12.
+  // A client passes the request to a server.
   const { status, body } = await clientOf(name).request("/v1/operator/keyring");
-  expect([status, body]).toEqual(
-    DATACENTERS[name].implementation === "rollcall"
-      ? [200, expect.stringContaining(KEY)]
-      : [500, "keyring operations must run against a server node"],
-  );
+  expect([status, body]).toEqual([200, expect.stringContaining(KEY)]);
 });
 
 test("translate_wan_addrs: returns the WAN address of a service in another datacenter", async () => {

@@ -3,7 +3,7 @@
  */
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
 import type { ComparedRequest, Step } from "./equal-servers.ts";
-import { oneOf, type NamedResource } from "../consul-1.8/random-policies.ts";
+import { oneOf, type NamedResource } from "./random-policies.ts";
 
 /** The agent is `n1`. Requests change only `n3`, and `n9` does not exist. */
 const NODES = ["n1", "n2", "n3", "n9"] as const;

@@ -28,7 +28,7 @@ import {
   type ComparableResponse,
   type Ids,
 } from "./equal-servers.ts";
-import { NAMED, oneOf, randomPolicy } from "../consul-1.8/random-policies.ts";
+import { NAMED, oneOf, randomPolicy } from "./random-policies.ts";
 
 const TOKENS = Number(process.env["FUZZ_RUNS"] ?? 100);
 const TOKENS_PER_SERVER = 50;

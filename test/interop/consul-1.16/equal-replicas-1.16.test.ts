@@ -59,7 +59,7 @@ describe.each(["consul", "rollcall"])("with %s as the leader", (name) => {
     const [leader, consul] = [cluster.agent(name), cluster.agent("consul")];
     const recording = process.env["RECORD"] === "1" ? new MoveRecording() : undefined;
     await recording?.addSnapshot(consul.address);
-    const writes = new RandomWrites(new SimRandom(SEED), leader.address, TOKEN, "1.16");
+    const writes = new RandomWrites(new SimRandom(SEED), leader.address, TOKEN);
     const neverSucceeded = () => [...writes.counts].filter(([, { succeeded }]) => succeeded === 0);
     // Updates of records need many attempts, because most of the known IDs are deleted. So some
     // seeds need further sequences.

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { replayTranscript } from "../../../src/agent/intentions/testkit.ts";
-import { eventually, http, run, startCluster } from "../harness/index.ts";
+import { eventually, http, startCluster } from "../harness/index.ts";
 
 const TRANSCRIPT = fileURLToPath(
   new URL("../../../src/agent/intentions/testdata/consul-1.16.txt", import.meta.url),
@@ -48,33 +48,5 @@ test.each([
       },
     );
     await expect(transcript).toMatchFileSnapshot(TRANSCRIPT);
-  },
-);
-
-test(
-  "a client agent of Consul 1.8.7 reads and writes intentions after the migration",
-  { tags: ["consul-1_8"] },
-  async () => {
-    await using cluster = await startCluster({
-      clients: ["consul-1.8"],
-      clientFlags: ["-hcl=connect { enabled = true }"],
-    });
-    const [SERVER = "", CLIENT = ""] = cluster.agents.map(({ address }) => address);
-    const Sources = [
-      { Name: "pay", Peer: "east", Action: "allow" },
-      { Name: "api", Action: "allow" },
-      { Name: "*", Action: "deny" },
-    ];
-    const body = JSON.stringify({ Kind: "service-intentions", Name: "db", Sources });
-    expect((await http(SERVER, "/v1/config", { method: "PUT", body })).status).toBe(200);
-    const intention = async (command: string, ...args: readonly string[]) =>
-      (await run(["consul", "intention", command, `-http-addr=${CLIENT}:8500`, ...args])).stdout;
-    expect(await intention("create", "-deny", "web", "db")).toBe("Created: web => db (deny)\n");
-    await intention("create", "-replace", "web", "db");
-    expect(await intention("delete", "api", "db")).toBe("Intention deleted.\n");
-    expect(await intention("match", "db")).toBe("web => db (allow)\n* => db (deny)\n");
-    expect((await http(SERVER, "/v1/config/service-intentions/db")).json()).toMatchObject({
-      Sources: [Sources[0], { Name: "web" }, Sources[2]],
-    });
   },
 );

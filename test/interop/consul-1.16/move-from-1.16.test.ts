@@ -35,7 +35,7 @@ async function secureSettings(certificates: Certificates): Promise<Settings> {
   };
 }
 
-describe("a cluster moves to Rollcall and back", { tags: ["consul-1_8"] }, () => {
+describe("a cluster moves to Rollcall and back", () => {
   test.each([
     { title: "the default settings", isSecure: false },
     {

@@ -28,13 +28,10 @@ export class RandomWrites {
   readonly #address: string;
   readonly #token: string;
   readonly #entries: RandomConfigEntries;
-  readonly #isCurrent: boolean;
   readonly #requests: string[] = [];
   readonly #ids = new Map<Kind, string[]>();
 
-  /** @param version of the oldest server, which must know all fields */
-  constructor(random: SimRandom, address: string, token: string, version: "1.8" | "1.16") {
-    this.#isCurrent = version === "1.16";
+  constructor(random: SimRandom, address: string, token: string) {
     this.#random = random;
     this.#address = address;
     this.#token = token;
@@ -66,7 +63,7 @@ export class RandomWrites {
       () => this.#writeAcl(),
       () => this.#writeAcl(),
       () => this.#writeOther(),
-      ...this.#list(0, this.#isCurrent ? 6 : 0, () => () => this.#writeMesh()),
+      ...this.#list(0, 6, () => () => this.#writeMesh()),
     )();
   }
 
@@ -114,18 +111,15 @@ export class RandomWrites {
   #node() {
     return {
       ID: this.#spell(this.#oneOf(...NODE_IDS)),
-      // Consul 1.8 deletes a node whose name changes only in case: see the expected failure in
-      // consul-1.8/equal-replicas.test.ts.
-      Node: this.#oneOf(...NODES, ...(this.#isCurrent ? ["N1"] : [])),
-      ...this.#current({ Locality: this.#locality() }),
+      Node: this.#oneOf(...NODES, "N1"),
+      Locality: this.#locality(),
       Address: this.#oneOf("10.0.0.1", "10.0.0.2"),
       TaggedAddresses: this.#oneOf(null, {}, { wan: "10.1.0.1" }),
     };
   }
 
   #service() {
-    const names = this.#isCurrent ? MESH_SERVICES : SERVICES;
-    const [Service, Port] = [this.#oneOf<string>(...names), this.#random.between(1, 2)];
+    const [Service, Port] = [this.#oneOf<string>(...MESH_SERVICES), this.#random.between(1, 2)];
     const manyTags = this.#list(200, 200, (at) => `traefik.http.routers.shop-${at}.tls=true`);
     return {
       ID: this.#oneOf("s1", "s2", "S1"),
@@ -134,19 +128,17 @@ export class RandomWrites {
       Tags: this.#oneOf(null, [], ["v1"], ["v1", "v2"], manyTags),
       Meta: this.#oneOf(null, {}, { a: "" }, { a: "1" }, { "consul-wan-federation": "1" }),
       Weights: this.#oneOf(undefined, undefined, { Passing: 3, Warning: 0 }, { Passing: 0 }),
-      ...this.#current({
-        Locality: this.#locality(),
-        SocketPath: this.#oneOf("", "", "/run/a.sock"),
-        TaggedAddresses: this.#oneOf(null, { "consul-virtual": { Address: "240.0.0.1", Port } }),
-      }),
+      Locality: this.#locality(),
+      SocketPath: this.#oneOf("", "", "/run/a.sock"),
+      TaggedAddresses: this.#oneOf(null, { "consul-virtual": { Address: "240.0.0.1", Port } }),
       ...this.#oneOf<object>(
         {},
         {},
         { Connect: { Native: true } },
         { Kind: this.#oneOf("mesh-gateway", "terminating-gateway", "ingress-gateway") },
         { Kind: "connect-proxy", Proxy: { DestinationServiceName: "a", Config: { n: Port } } },
-        this.#current({ Kind: "connect-proxy", Proxy: this.#proxy() }),
-        this.#current({ Kind: "terminating-gateway", Service: this.#oneOf("exit", "edge") }),
+        { Kind: "connect-proxy", Proxy: this.#proxy() },
+        { Kind: "terminating-gateway", Service: this.#oneOf("exit", "edge") },
       ),
     };
   }
@@ -162,17 +154,12 @@ export class RandomWrites {
   }
 
   #locality = () => this.#oneOf(undefined, undefined, { Region: "r" }, { Region: "r", Zone: "z" });
-  /** Sometimes returns a name or an ID in upper case, beside Consul 1.16. */
-  #spell = (name: string): string =>
-    this.#isCurrent && this.#random.chance(0.15) ? name.toUpperCase() : name;
+  /** Sometimes returns a name or an ID in upper case. */
+  #spell = (name: string): string => (this.#random.chance(0.15) ? name.toUpperCase() : name);
   #checkId = (): string => this.#spell(this.#oneOf(...CHECKS));
   #nodeName = (): string => this.#spell(this.#oneOf(...NODES));
-  #current = (fields: object): object => (this.#isCurrent ? fields : {});
 
-  /**
-   * Writes what assigns and frees virtual IPs, and the entries and intentions that Consul 1.8
-   * lacks.
-   */
+  /** Writes what assigns and frees virtual IPs, further config entries, and intentions by name. */
   #writeMesh(): Promise<unknown> {
     const Name = this.#oneOf(...MESH_SERVICES);
     const exact = `connect/intentions/exact?source=${this.#oneOf("*", "a", "b", "A")}&destination=${Name}`;
@@ -214,7 +201,8 @@ export class RandomWrites {
       Status: this.#oneOf("passing", "passing", "passing", "warning", "critical", ""),
       ServiceID: this.#spell(this.#oneOf("", "", "s1", "s2")),
       Output: this.#oneOf("", "ok"),
-      ...this.#current({ Type: this.#oneOf("", "ttl"), Interval: this.#oneOf("", "1s") }),
+      Type: this.#oneOf("", "ttl"),
+      Interval: this.#oneOf("", "1s"),
     };
   }
 
@@ -248,18 +236,8 @@ export class RandomWrites {
       { KV },
       { Node: { Verb, Node: this.#node() } },
       { Service: { Verb, Node, Service: this.#service() } },
-      { Check: { Verb, Check: this.#checkOfOp(Verb, Node) } },
+      { Check: { Verb, Check: this.#check(Node) } },
     );
-  }
-
-  /**
-   * Consul 1.8 ignores a `cas` or a `delete` of a check without an ID: see the expected failure in
-   * consul-1.8/equal-replicas.test.ts.
-   */
-  #checkOfOp(verb: string, node: string) {
-    const check = this.#check(node);
-    const isIgnored = !this.#isCurrent && check.CheckID === "" && ["cas", "delete"].includes(verb);
-    return isIgnored ? { ...check, CheckID: "c1" } : check;
   }
 
   #writeSession(): Promise<unknown> {
@@ -316,11 +294,9 @@ export class RandomWrites {
   }
 
   #writeOther(): Promise<unknown> {
-    // The snapshots of Consul 1.8.7 contain only the first auth method.
-    const Name = this.#spell(this.#oneOf("m", this.#isCurrent ? "n" : "m"));
+    const Name = this.#spell(this.#oneOf("m", "n"));
     const method = { Name, Type: "jwt", Config: { JWTValidationPubKeys: [PUBLIC_KEY] } };
     const rule = { AuthMethod: Name, BindType: "service", BindName: "a" };
-    const legacy = { ID: Name, Name, Type: "client", Rules: this.#oneOf("", 'operator = "read"') };
     const Vec = this.#list(8, 8, () => this.#random.float() / 10);
     const coordinate = { Node: this.#nodeName(), Coord: { Vec, Error: 1, Height: 0.001 } };
     const ca = { Provider: "consul", Config: { LeafCertTTL: this.#oneOf("72h", "48h") } };
@@ -330,12 +306,6 @@ export class RandomWrites {
       () => this.send("DELETE", `acl/auth-method/${Name}`),
       () => this.send("PUT", "acl/binding-rule", rule),
       () => this.send("PUT", "acl/binding-rule", rule),
-      ...(this.#isCurrent
-        ? []
-        : [
-            () => this.send("PUT", "acl/update", legacy),
-            () => this.send("PUT", `acl/destroy/${Name}`),
-          ]),
       () => this.send("PUT", "coordinate/update", coordinate),
       () => this.send("PUT", "connect/ca/configuration", ca),
     )();

@@ -144,44 +144,40 @@ async function readVirtualIps(): Promise<string> {
   return (await run(["dig", "+noall", "+answer", "-p", "8600", `@${ADDRESS}`, ...names])).stdout;
 }
 
-describe.each(["defaults", "ACLs and TLS"])(
-  "with %s",
-  { tags: ["consul-1_16", "consul-1_8", "dig"] },
-  (mode) => {
-    test.each([
-      ["consul-1.16", "rollcall"],
-      ["rollcall", "consul-1.16"],
-    ] as const)("a snapshot moves from %s to %s and back", async (first, second) => {
-      using certificates = new Certificates();
-      await certificates.createCa();
-      await certificates.create("server");
-      const tls = `tls { internal_rpc { ${certificates.ca} ${certificates.files("server")}
+describe.each(["defaults", "ACLs and TLS"])("with %s", { tags: ["consul-1_16", "dig"] }, (mode) => {
+  test.each([
+    ["consul-1.16", "rollcall"],
+    ["rollcall", "consul-1.16"],
+  ] as const)("a snapshot moves from %s to %s and back", async (first, second) => {
+    using certificates = new Certificates();
+    await certificates.createCa();
+    await certificates.create("server");
+    const tls = `tls { internal_rpc { ${certificates.ca} ${certificates.files("server")}
       verify_incoming = true verify_outgoing = true verify_server_hostname = true } } auto_encrypt { allow_tls = true }`;
-      const settings = mode === "defaults" ? "" : `${ACLS} ${tls}`;
-      let before: { readonly lists: unknown; readonly addresses: string } | undefined;
-      let snapshot: Buffer | undefined;
-      for (const implementation of [first, second, first]) {
-        await using _ = await startServer(implementation, settings);
-        if (snapshot === undefined) {
-          const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT, "1.16");
-          for (let count = 0; count < 600; count += 1) await writes.next();
-          // A new leader of Consul would add this setting, and so change the restored state: see
-          // docs/migrate/differences.md.
-          const Config = { IntermediateCertTTL: "8760h" };
-          await writes.send("PUT", "connect/ca/configuration", { Provider: "consul", Config });
-          await waitForCoordinates(writes);
-        } else await restore(snapshot);
-        await waitUntilReady();
-        const state = {
-          lists: comparable(await readLists(PATHS), LOST_BY_CONSUL),
-          addresses: await readVirtualIps(),
-        };
-        expect(state, implementation).toEqual(before ?? state);
-        expect(state.addresses).toContain("240.0.0.");
-        before = state;
-        const saved = await fetch(`http://${ADDRESS}:8500/v1/snapshot`, { headers });
-        snapshot = Buffer.from(await saved.arrayBuffer());
-      }
-    });
-  },
-);
+    const settings = mode === "defaults" ? "" : `${ACLS} ${tls}`;
+    let before: { readonly lists: unknown; readonly addresses: string } | undefined;
+    let snapshot: Buffer | undefined;
+    for (const implementation of [first, second, first]) {
+      await using _ = await startServer(implementation, settings);
+      if (snapshot === undefined) {
+        const writes = new RandomWrites(new SimRandom(1), ADDRESS, ROOT);
+        for (let count = 0; count < 600; count += 1) await writes.next();
+        // A new leader of Consul would add this setting, and so change the restored state: see
+        // docs/migrate/differences.md.
+        const Config = { IntermediateCertTTL: "8760h" };
+        await writes.send("PUT", "connect/ca/configuration", { Provider: "consul", Config });
+        await waitForCoordinates(writes);
+      } else await restore(snapshot);
+      await waitUntilReady();
+      const state = {
+        lists: comparable(await readLists(PATHS), LOST_BY_CONSUL),
+        addresses: await readVirtualIps(),
+      };
+      expect(state, implementation).toEqual(before ?? state);
+      expect(state.addresses).toContain("240.0.0.");
+      before = state;
+      const saved = await fetch(`http://${ADDRESS}:8500/v1/snapshot`, { headers });
+      snapshot = Buffer.from(await saved.arrayBuffer());
+    }
+  });
+});

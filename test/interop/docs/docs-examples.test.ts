@@ -11,6 +11,7 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const docs = readdirSync(`${root}docs`, { recursive: true, encoding: "utf8" }).map(
   (name) => `docs/${name}`,
 );
+/** Has a test of its own, with Consul. */
 const MOVING = "docs/migrate/moving-from-consul.md";
 /** Continues the example of `MOVING`. */
 const BACK = "docs/migrate/back-to-consul.md";
@@ -20,7 +21,7 @@ const pages = [
   "client/README.md",
   "examples/README.md",
   ...docs,
-].filter((page) => isExamplePage(page) && !isLanguageGuide(page) && page !== BACK);
+].filter((page) => isExamplePage(page) && !isLanguageGuide(page) && ![MOVING, BACK].includes(page));
 
 /** The tags of the pages that need further programs. */
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
@@ -32,7 +33,6 @@ const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "docs/mesh/envoy.md": ["envoy"],
   "docs/mesh/api-gateway.md": ["envoy"],
   "docs/mesh/routing.md": ["envoy"],
-  [MOVING]: ["consul-1_8"],
 };
 const tagsOfPage = (page: string): string[] => [...SHELL_TAGS, ...(PROGRAMS_OF[page] ?? [])];
 
@@ -71,14 +71,6 @@ const SEVERAL_MACHINES = "## Add a datacenter to a secure cluster";
 const read = (page: string): string =>
   readFileSync(`${root}${page}`, "utf8").replaceAll("/tmp/", "./");
 
-/**
- * The guide shows Consul 1.16.4. With Consul 1.8.7, the same steps work, but not the way back.
- */
-const forConsul18 = (text: string): string =>
-  text
-    .replaceAll(/Rollcall (?= +follower)/g, "Rollcall") // The column is narrower.
-    .replaceAll("Consul 1.16.4", "Consul 1.8.7");
-
 async function runBlocks(blocks: readonly Block[]): Promise<void> {
   using shell = new PageShell();
   await shell.runBlocks(blocks);
@@ -86,7 +78,7 @@ async function runBlocks(blocks: readonly Block[]): Promise<void> {
 
 for (const page of pages) {
   test.concurrent(page, { tags: tagsOfPage(page) }, async () => {
-    const blocks = parsePage(page === MOVING ? forConsul18(read(MOVING)) : read(page));
+    const blocks = parsePage(read(page));
     const notRun = blocks.filter((block) => block.kind === "not run");
     if (notRun.length > 0) {
       const lines = notRun.map(({ firstLine, reason }) => `  ${firstLine}: ${reason}`);

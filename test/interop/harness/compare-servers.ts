@@ -7,7 +7,6 @@ import { expect } from "vitest";
 import { readArchive } from "../../../src/server/snapshot/index.ts";
 import { decodeSnapshot, type SnapshotContent } from "../../../src/server/state/index.ts";
 import { http } from "./http.ts";
-import { withoutLaterFields } from "./later-fields.ts";
 import { eventually } from "./programs.ts";
 
 /**
@@ -183,13 +182,6 @@ async function readAll(address: string): Promise<Record<string, ComparedResponse
   return responses;
 }
 
-/** Returns the responses without the parts in which Consul 1.8 differs from later versions. */
-async function readCommonParts(address: string): Promise<unknown> {
-  const responses = Object.entries(await readAll(address));
-  const common = responses.filter(([path]) => !path.startsWith("internal/ui/services"));
-  return withoutLaterFields(Object.fromEntries(common));
-}
-
 /** Sorts the tags of each service: Consul collects them in a Go map, whose order is random. */
 function sortTags(body: string): unknown {
   const services = JSON.parse(body) as Readonly<Record<string, readonly string[]>>;
@@ -212,7 +204,5 @@ function parseBody(body: string): unknown {
  * leader.
  */
 export async function expectSameResponses(addresses: readonly string[]): Promise<void> {
-  const responses = await Promise.all(addresses.map((at) => http(at, "/v1/status/leader")));
-  const isConsul18 = responses.map(({ headers }) => !("x-consul-default-acl-policy" in headers));
-  await waitUntilSame(addresses, new Set(isConsul18).size > 1 ? readCommonParts : readAll);
+  await waitUntilSame(addresses, readAll);
 }

@@ -5,7 +5,7 @@
 import { chmodSync, chownSync, mkdirSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { createDirectory, findProgram, PROGRAMS, tagsOf } from "../harness/index.ts";
+import { createDirectory, PROGRAMS } from "../harness/index.ts";
 import type { Box } from "./box.ts";
 import { Container, dockerTags, quote, startDocker } from "./docker.ts";
 
@@ -62,17 +62,12 @@ describe("a server with a new address", { tags: dockerTags("docker-26") }, () =>
   });
   afterAll(() => box[Symbol.asyncDispose]());
 
-  for (const [consul, deployment] of [
-    ["consul-1.8", "the official Helm chart"],
-    ["consul-1.8", "compose"],
-    ["consul-1.16", "the official Helm chart"],
-    ["consul-1.16", "compose"],
-  ] as const) {
-    const title = `starts on the volume of ${consul} with ${deployment}, and goes back`;
-    test(title, { tags: [...tagsOf(consul)] }, async () => {
+  for (const deployment of ["the official Helm chart", "compose"] as const) {
+    const title = `starts on the volume of Consul with ${deployment}, and goes back`;
+    test(title, { tags: ["consul-1_16"] }, async () => {
       const volume = createDirectory();
       const optionsAt = DEPLOYMENTS[deployment](volume, SETTINGS);
-      const program = realpathSync(findProgram(PROGRAMS[consul]) ?? PROGRAMS[consul]);
+      const program = realpathSync(PROGRAMS["consul-1.16"]);
       const flagsAt = (address: string): string =>
         `${optionsAt(address).flags} --network servers --ip ${address} -v ${volume}:/consul/data`;
       const startConsul = (): Promise<Container> => {
@@ -107,8 +102,6 @@ describe("a server with a new address", { tags: dockerTags("docker-26") }, () =>
       expect(await debug.docker("wait"), await debug.docker("logs")).toBe("0");
       await using after = await startConsul();
       expect(await after.waitFor("consul kv get a")).toBe("before");
-      // Consul 1.8 cannot read the records that a single Rollcall server writes.
-      if (consul === "consul-1.8") return;
       await after.waitFor("consul snapshot restore /consul/data/back.snap");
       expect(await after.waitFor("consul kv get a")).toBe("later");
     });

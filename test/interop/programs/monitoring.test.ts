@@ -2,7 +2,6 @@
  * Tests the Grafana dashboard and the alert rules of packaging/monitoring with Prometheus and a
  * cluster.
  *
- * @module-tag consul-1_8
  * @module-tag prometheus
  * @module-tag promtool
  */

@@ -13,6 +13,7 @@ import {
   createDirectory,
   eventually,
   nextAddress,
+  PROGRAMS,
   run,
   tagsOf,
   type AgentProcess,
@@ -111,7 +112,7 @@ const OUTPUT: Readonly<Record<string, string>> = {
 
 for (const [title, implementation] of [
   ["Rollcall", "rollcall"],
-  ["Consul", "consul-1.8"],
+  ["Consul", "consul-1.16"],
 ] as const) {
   describe(`with an agent of ${title}`, { tags: tagsOf(implementation) }, () => {
     const address = nextAddress();
@@ -162,7 +163,7 @@ for (const [title, implementation] of [
         "env",
         `--chdir=${createDirectory()}`,
         ...env,
-        "consul",
+        PROGRAMS["consul-1.16"],
         ...command,
       ]);
       return code === 0 && stdout.includes(text);
@@ -170,7 +171,7 @@ for (const [title, implementation] of [
 
     test(
       "consul: commands that read need only their own rule",
-      { tags: ["consul-1_8"] },
+      { tags: ["consul-1_16"] },
       async () => {
         const token = await ToolToken.create(address, "read-all");
         const commands = token.rules.flatMap((rule) =>
@@ -191,7 +192,7 @@ for (const [title, implementation] of [
       ["backup", ["snapshot", "save", "backup.snap"], "Saved"],
     ] as const)(
       "consul needs every rule of %s.hcl",
-      { tags: ["consul-1_8"] },
+      { tags: ["consul-1_16"] },
       async ([policy, command, text]) => {
         const token = await ToolToken.create(address, policy);
         expect(await prints(token, command, text)).toBe(true);

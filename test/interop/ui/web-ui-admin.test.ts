@@ -245,10 +245,10 @@ describe("web UI for administrators", () => {
 
   test(
     "shows the programs of the servers, backups, the quota and a migration",
-    { tags: ["consul-1_8"] },
+    { tags: ["consul-1_16"] },
     async () => {
       await using old = new Cluster({ dc: "west", servers: [], peers: () => [WEST] });
-      old.addClient({ implementation: "consul-1.8", name: "old-1" });
+      old.addClient({ implementation: "consul-1.16", name: "old-1" });
       await using opened = await visit("dc1/overview/server-status", "");
       const { page, faults } = opened;
       await page.getByRole("main").getByRole("button", { name: "Log in" }).click();

@@ -296,10 +296,10 @@ describe("web UI", () => {
 
   test(
     "works on a client agent of Consul's servers, without what only Rollcall's servers record",
-    { tags: ["consul-1_8"] },
+    { tags: ["consul-1_16"] },
     async () => {
       await using cluster = await startCluster({
-        servers: [{ implementation: "consul-1.8", name: "c1" }],
+        servers: [{ implementation: "consul-1.16", name: "c1" }],
         clients: [{ name: "n1", flags: ["-ui"] }],
       });
       const [server, at] = [cluster.agent("c1").address, cluster.agent("n1").address];

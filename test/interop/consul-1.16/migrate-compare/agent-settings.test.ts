@@ -12,9 +12,9 @@ import {
 } from "../../harness/index.ts";
 import { startDatacenter } from "./datacenter.ts";
 
-const CONSULS = { tags: tagsOf("consul-1.8", "consul-1.16") };
+const WITH_CONSUL = { tags: tagsOf("consul-1.16") };
 
-test("compares an agent that accepts only mTLS", CONSULS, async () => {
+test("compares an agent that accepts only mTLS", WITH_CONSUL, async () => {
   using certificates = new Certificates();
   await certificates.createCa();
   await certificates.create("server");

@@ -13,7 +13,6 @@ import { PROCEDURES, type ProcedureRow } from "./procedures.ts";
 
 type Goal = (agent: AgentProcess, cluster: ProcedureCluster) => Promise<boolean>;
 
-/** A cluster refuses this entry if it takes a server for Consul 1.8. */
 const ENTRY = JSON.stringify({ Kind: "service-defaults", Name: "web", MaxInboundConnections: 5 });
 const FIRST_KEY_COUNT = 3;
 
@@ -30,7 +29,7 @@ const GOALS: Readonly<Record<string, Goal>> = {
     }
     return true;
   },
-  "all features": async (agent) =>
+  "a written config entry": async (agent) =>
     (await agent.request("/v1/config", { method: "PUT", body: ENTRY })).status === 200,
   "the vote of its role": async (agent) => (await hasVote(agent)) === (agent.role === "server"),
   "the catalog entry of its role": async (agent) => {

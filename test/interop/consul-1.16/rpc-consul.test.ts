@@ -1,7 +1,7 @@
 /**
  * Tests the RPC client with a Consul server: each method's request and response.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { testMemory } from "../../../src/limits/testkit.ts";
@@ -55,7 +55,7 @@ const errorOf = (failing: Promise<unknown>): Promise<unknown> =>
 
 beforeAll(async () => {
   await startCluster({
-    servers: [{ implementation: "consul-1.8", name: SERVER.name, address: ADDRESS }],
+    servers: [{ implementation: "consul-1.16", name: SERVER.name, address: ADDRESS }],
   });
   await eventually(
     "the server is in its own catalog",
@@ -474,7 +474,7 @@ describe("Operator", () => {
         Name: "server",
         Address: SERVER.address,
         SerfStatus: "alive",
-        Version: "1.8.7",
+        Version: "1.16.4",
         Leader: true,
         Voter: true,
         RaftProtocol: "3",

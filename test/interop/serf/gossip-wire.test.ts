@@ -1,7 +1,9 @@
 /**
- * Tests the codecs of `src/gossip/wire` with Serf and Consul agents. A node that consists of these
- * codecs and two sockets joins an agent, answers its pings, exchanges state, sends an event and a
- * query, and leaves. The agents differ in compression, checksums and encryption.
+ * Tests the codecs of `src/gossip/wire` with Serf agents. A node that consists of these codecs and
+ * two sockets joins an agent, answers its pings, exchanges state, sends an event and a query, and
+ * leaves. The agents differ in compression, checksums and encryption.
+ *
+ * @module-tag serf
  */
 import { randomBytes } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
@@ -34,18 +36,9 @@ import {
   encodeTags,
   type SerfMessage,
 } from "../../../src/gossip/serf/wire/index.ts";
-import {
-  AgentProcess,
-  DEADLINE_MS,
-  eventually,
-  http,
-  nextAddress,
-  Program,
-  run,
-} from "../harness/index.ts";
+import { DEADLINE_MS, eventually, nextAddress, Program, run } from "../harness/index.ts";
 
 const SERF_PORT = 7946;
-const CONSUL_PORT = 8301;
 const KEY = Buffer.from("0123456789abcdef0123456789ABCDEF");
 
 /** How packets are encoded. */
@@ -56,12 +49,8 @@ interface Encoding {
   readonly cipher: CipherVersion | undefined;
 }
 interface Peer {
-  readonly name: string;
   readonly address: string;
-  readonly port: number;
   readonly encoding: Encoding;
-  /** The requirement of the agent. */
-  readonly tag: string;
   readonly start: () => AsyncDisposable;
   /** Status of the node in the agent's member list: alive, left … */
   readonly nodeStatus: () => Promise<string>;
@@ -71,11 +60,8 @@ function serf(encoding: Encoding, flags: readonly string[]): Peer {
   const address = nextAddress();
   const rpc = `${address}:7373`;
   return {
-    name: "serf",
     address,
-    port: SERF_PORT,
     encoding,
-    tag: "serf",
     // The node refutes no suspicion, so the agent must wait long for its acks.
     start: () =>
       new Program([
@@ -97,46 +83,17 @@ function serf(encoding: Encoding, flags: readonly string[]): Peer {
   };
 }
 
-function consul(encoding: Encoding, flags: readonly string[]): Peer {
-  const address = nextAddress();
-  const statuses = ["none", "alive", "leaving", "left", "failed"];
-  return {
-    name: "consul",
-    address,
-    port: CONSUL_PORT,
-    encoding,
-    tag: "consul-1_8",
-    start: () =>
-      new AgentProcess("dev", {
-        implementation: "consul-1.8",
-        name: "peer",
-        address,
-        flags: ["-hcl=gossip_lan { suspicion_mult = 10000 }", ...flags],
-      }),
-    nodeStatus: async () => {
-      const members = (await http(address, "/v1/agent/members")).json() as readonly {
-        readonly Name: string;
-        readonly Status: number;
-      }[];
-      const node = members.find(({ Name }) => Name === "rollcall");
-      return statuses[node?.Status ?? 0] ?? "unknown";
-    },
-  };
-}
-
 const ENCRYPT = `-encrypt=${KEY.toString("base64")}`;
 const PEERS: readonly Peer[] = [
   serf({ compress: false, crc: false, cipher: undefined }, ["-disable-compression"]),
   serf({ compress: true, crc: true, cipher: undefined }, []),
   serf({ compress: true, crc: true, cipher: 1 }, [ENCRYPT]),
   serf({ compress: false, crc: false, cipher: 0 }, [ENCRYPT, "-disable-compression"]),
-  consul({ compress: true, crc: true, cipher: undefined }, []),
-  consul({ compress: true, crc: true, cipher: 1 }, [ENCRYPT]),
 ];
 
 for (const peer of PEERS) {
-  const title = `${peer.name} accepts the node as a member: ${JSON.stringify(peer.encoding)}`;
-  test.concurrent(title, { tags: [peer.tag] }, () => expectMembership(peer));
+  const title = `Serf accepts the node as a member: ${JSON.stringify(peer.encoding)}`;
+  test.concurrent(title, () => expectMembership(peer));
 }
 
 async function expectMembership(peer: Peer): Promise<void> {
@@ -194,34 +151,30 @@ async function expectMembership(peer: Peer): Promise<void> {
   expect(node.errors).toEqual([]);
 }
 
-test(
-  "decodes the errors of a Serf agent for unencrypted messages, and for a message with an unknown key",
-  { tags: ["serf"] },
-  async () => {
-    const peer = serf({ compress: false, crc: false, cipher: 1 }, [ENCRYPT]);
-    await using _agent = peer.start();
-    await using node = await WireNode.start(peer);
-    await eventually(
-      "the agent listens",
-      () => node.exchange(TCP_PING),
-      (response) => response !== undefined,
-    );
-    const unencrypted = wrapStream(encodeStreamMessage(TCP_PING), { compress: false });
-    expect(await node.exchangeBytes(unencrypted)).toEqual({
-      kind: "err",
-      body: { Error: "Encryption is configured but remote state is not encrypted" },
-    });
-    const encryption = { key: gossipKey(randomBytes(16)), nonce: randomBytes(NONCE_BYTES) };
-    const withUnknownKey = wrapStream(encodeStreamMessage(TCP_PING), {
-      compress: false,
-      encryption,
-    });
-    expect(await node.exchangeBytes(withUnknownKey)).toEqual({
-      kind: "err",
-      body: { Error: "No installed keys could decrypt the message" },
-    });
-  },
-);
+test("decodes the errors of a Serf agent for unencrypted messages, and for a message with an unknown key", async () => {
+  const peer = serf({ compress: false, crc: false, cipher: 1 }, [ENCRYPT]);
+  await using _agent = peer.start();
+  await using node = await WireNode.start(peer);
+  await eventually(
+    "the agent listens",
+    () => node.exchange(TCP_PING),
+    (response) => response !== undefined,
+  );
+  const unencrypted = wrapStream(encodeStreamMessage(TCP_PING), { compress: false });
+  expect(await node.exchangeBytes(unencrypted)).toEqual({
+    kind: "err",
+    body: { Error: "Encryption is configured but remote state is not encrypted" },
+  });
+  const encryption = { key: gossipKey(randomBytes(16)), nonce: randomBytes(NONCE_BYTES) };
+  const withUnknownKey = wrapStream(encodeStreamMessage(TCP_PING), {
+    compress: false,
+    encryption,
+  });
+  expect(await node.exchangeBytes(withUnknownKey)).toEqual({
+    kind: "err",
+    body: { Error: "No installed keys could decrypt the message" },
+  });
+});
 
 const TCP_PING: StreamMessage = {
   kind: "ping",
@@ -238,8 +191,8 @@ class WireNode implements AsyncDisposable {
 
   static async start(peer: Peer): Promise<WireNode> {
     const address = nextAddress();
-    const udp = createSocket("udp4").bind(peer.port, address);
-    const tcp = createServer().listen(peer.port, address);
+    const udp = createSocket("udp4").bind(SERF_PORT, address);
+    const tcp = createServer().listen(SERF_PORT, address);
     await Promise.all([once(udp, "listening"), once(tcp, "listening")]);
     return new WireNode(peer, udp, tcp);
   }
@@ -266,7 +219,7 @@ class WireNode implements AsyncDisposable {
   get source() {
     return {
       SourceAddr: addressBytes(this.#udp.address().address),
-      SourcePort: this.#peer.port,
+      SourcePort: SERF_PORT,
       SourceNode: "rollcall",
     };
   }
@@ -276,7 +229,7 @@ class WireNode implements AsyncDisposable {
       LTime: 9,
       ID: 77,
       Addr: addressBytes(this.#udp.address().address),
-      Port: this.#peer.port,
+      Port: SERF_PORT,
       SourceNode: "rollcall",
       Filters: null,
       Flags: 1,
@@ -294,7 +247,7 @@ class WireNode implements AsyncDisposable {
     const plain = first !== undefined && parts.length === 1 ? first : compound(parts);
     const { compress, crc } = this.#peer.encoding;
     const packet = wrapPacket(plain, { compress, crc, encryption: this.#encryption() });
-    this.#udp.send(packet, this.#peer.port, this.#peer.address);
+    this.#udp.send(packet, SERF_PORT, this.#peer.address);
   }
 
   sendSerf(message: SerfMessage): void {
@@ -315,7 +268,7 @@ class WireNode implements AsyncDisposable {
 
   /** @returns undefined if the peer closes the connection without a response */
   async exchangeBytes(bytes: Uint8Array): Promise<StreamMessage | undefined> {
-    const stream = connect(this.#peer.port, this.#peer.address);
+    const stream = connect(SERF_PORT, this.#peer.address);
     stream.write(bytes);
     const decoder = new StreamDecoder({ keys: this.#keys, verifyIncoming: true });
     try {
@@ -392,13 +345,13 @@ class WireNode implements AsyncDisposable {
       Datacenter: "dc1",
       Segment: "",
       NodeID: "11111111-2222-3333-4444-555555555555",
-      Build: "1.8.7:",
+      Build: "1.16.4:",
       Acls: "disabled",
     });
     const node: PushPullNode = {
       Name: "rollcall",
       Addr: addressBytes(this.#udp.address().address),
-      Port: this.#peer.port,
+      Port: SERF_PORT,
       Meta: encodeTags(tags),
       Incarnation: 1,
       State: 0,

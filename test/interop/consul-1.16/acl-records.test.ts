@@ -2,7 +2,7 @@
  * Consul restores a snapshot with the ACL records that Rollcall wrote, and authorizes requests with
  * them.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,12 +12,13 @@ import { AclRole, ZERO_POLICY, ZERO_TOKEN, type AclToken } from "../../../src/mo
 import { zeroValue } from "../../../src/model/schema/zero-value.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
 import { ACL_CONFIG, MANAGEMENT_SECRET } from "../../../src/server/access/testkit.ts";
-import { singleServerPool, startBareServer } from "../../../src/server/testkit.ts";
+import { startBareServer } from "../../../src/server/testkit.ts";
 import {
   createDirectory,
   eventually,
   http,
   nextAddress,
+  PROGRAMS,
   run,
   startCluster,
 } from "../harness/index.ts";
@@ -32,13 +33,6 @@ async function writeSnapshot(file: string): Promise<AclToken> {
   const server = await startBareServer({
     platform: simPlatform({ seed: 1 }),
     config: { ...testConfig, acl: ACL_CONFIG },
-    pool: {
-      ...singleServerPool,
-      members: () =>
-        singleServerPool
-          .members()
-          .map((member) => ({ ...member, tags: { ...member.tags, build: "1.8.7:" } })),
-    },
   });
   const { delegate } = server;
   const write = { Datacenter: "", Token: MANAGEMENT_SECRET };
@@ -63,20 +57,17 @@ async function writeSnapshot(file: string): Promise<AclToken> {
 test("Consul uses the tokens, roles and policies of Rollcall", async () => {
   const file = join(createDirectory(), "acl.snap");
   const token = await writeSnapshot(file);
-  const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${MANAGEMENT_SECRET}" } }`;
+  const acl = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${MANAGEMENT_SECRET}" } }`;
   await startCluster({
-    servers: [{ implementation: "consul-1.8", name: "n1", address: CONSUL }],
+    servers: [{ implementation: "consul-1.16", name: "n1", address: CONSUL }],
     flags: [`-hcl=${acl}`],
   });
   const nodes = () => get("/v1/catalog/node/n1", MANAGEMENT_SECRET).then(({ body }) => body);
   await eventually("Consul leads", nodes, (body) => body.includes("n1"));
-  // It starts in its mode for servers before version 1.4.
-  const policies = () => get("/v1/acl/policies", MANAGEMENT_SECRET);
-  await eventually("Consul supports policies", policies, ({ status }) => status === 200);
 
   const address = `-http-addr=${CONSUL}:8500`;
   const restored = await run([
-    "consul",
+    PROGRAMS["consul-1.16"],
     "snapshot",
     "restore",
     address,
@@ -100,8 +91,10 @@ test("Consul uses the tokens, roles and policies of Rollcall", async () => {
     });
   expect((await put("a/b")).status).toBe(200);
   expect((await put("b")).status).toBe(403);
-  expect((await policies()).json()).toMatchObject([
-    { Name: "global-management", ModifyIndex: 1 },
-    { Name: "writer" },
+  const policies = (await get("/v1/acl/policies", MANAGEMENT_SECRET)).json() as { Name: string }[];
+  expect(policies.map(({ Name }) => Name).toSorted()).toEqual([
+    "builtin/global-read-only",
+    "global-management",
+    "writer",
   ]);
 });

@@ -3,11 +3,19 @@
  * report the same members, also after one fails, returns or leaves, receive all events, and follow
  * key rotations by either implementation.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { randomBytes } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
-import { Cluster, eventually, http, nextAddress, ROLLCALL, run } from "../harness/index.ts";
+import {
+  Cluster,
+  eventually,
+  http,
+  nextAddress,
+  PROGRAMS,
+  ROLLCALL,
+  run,
+} from "../harness/index.ts";
 
 const KEY = randomBytes(32).toString("base64");
 const NEXT_KEY = randomBytes(16).toString("base64");
@@ -30,7 +38,7 @@ const FLAGS = [
 const cluster = new Cluster({ servers: [], flags: FLAGS });
 
 function specOf(name: keyof typeof ALL) {
-  const implementation = name in CONSUL ? "consul-1.8" : "rollcall";
+  const implementation = name in CONSUL ? "consul-1.16" : "rollcall";
   return { name, address: ALL[name], implementation } as const;
 }
 
@@ -95,7 +103,7 @@ beforeAll(async () => {
   );
 });
 
-const COMMANDS = { consul: "consul", rollcall: ROLLCALL };
+const COMMANDS = { consul: PROGRAMS["consul-1.16"], rollcall: ROLLCALL };
 
 test.each(["consul", "rollcall"] as const)(
   "`%s members` prints the same table for every agent",
@@ -105,7 +113,7 @@ test.each(["consul", "rollcall"] as const)(
     const expected = await table(CONSUL.server);
     const rows = expected.replace(/ +(default +)?/g, " ");
     expect(rows).toContain(`\nfirst ${ALL.first}:8301 alive server 1.16.4 2 dc1 <all>`);
-    expect(rows).toContain(`\nclient ${ALL.client}:8301 alive client 1.8.7 2 dc1 <default>`);
+    expect(rows).toContain(`\nclient ${ALL.client}:8301 alive client 1.16.4 2 dc1 <default>`);
     for (const at of observers()) expect(await table(at)).toBe(expected);
   },
 );
@@ -201,7 +209,7 @@ test("force-leave changes a failed member to left for all agents", async () => {
 test.each(["client", "second"] as const)(
   "%s leaves, and has the status left for all agents",
   async (name) => {
-    const command = name === "client" ? "consul" : ROLLCALL;
+    const command = name === "client" ? COMMANDS.consul : ROLLCALL;
     const left = await run([command, "leave", `-http-addr=${ALL[name]}:8500`]);
     expect(left).toMatchObject({ code: 0, stdout: "Graceful leave complete\n" });
     await waitForStatuses({ [name]: "left" }, ["client", name]);

@@ -2,10 +2,17 @@
  * Runs `consul exec` and `rollcall exec` in pools with agents of both programs. Their output must
  * be the same.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { eventually, ROLLCALL, run, startCluster, type Cluster } from "../harness/index.ts";
+import {
+  eventually,
+  PROGRAMS,
+  ROLLCALL,
+  run,
+  startCluster,
+  type Cluster,
+} from "../harness/index.ts";
 
 /**
  * A command ends after this time without a message from the nodes, or twice this time while a node
@@ -87,8 +94,8 @@ function parseResults(stdout: string): Readonly<Record<string, NodeResult>> {
 }
 
 describe.concurrent.each([
-  ["consul-1.8", "rollcall"],
-  ["rollcall", "consul-1.8"],
+  ["consul-1.16", "rollcall"],
+  ["rollcall", "consul-1.16"],
 ] as const)("a %s server with a %s client", (server, client) => {
   let cluster: Cluster;
 
@@ -107,7 +114,7 @@ describe.concurrent.each([
   });
 
   describe.each([
-    ["consul", "consul"],
+    ["consul", PROGRAMS["consul-1.16"]],
     ["rollcall", ROLLCALL],
   ])("%s exec", (_, program) => {
     test.concurrent.each(JOBS)(

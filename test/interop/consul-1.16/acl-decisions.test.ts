@@ -2,7 +2,7 @@
  * Compares decisions with a real Consul server: random policies, linked to a token, and random
  * questions about it. `SEED` repeats a failed run, `FUZZ_RUNS` sets the number of policy sets.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  */
 import { beforeAll, expect, test } from "vitest";
 import {
@@ -42,9 +42,13 @@ async function call<T>(
 
 beforeAll(async () => {
   for (const server of ["deny", "allow"] as const) {
-    const acl = `enabled = true default_policy = "${server}" tokens { master = "${ROOT}" }`;
+    const acl = `enabled = true default_policy = "${server}" tokens { initial_management = "${ROOT}" }`;
     const flags = ["-log-level=err", `-hcl=acl { ${acl} }`];
-    await startDevAgent({ implementation: "consul-1.8", address: DEFAULT_POLICIES[server], flags });
+    await startDevAgent({
+      implementation: "consul-1.16",
+      address: DEFAULT_POLICIES[server],
+      flags,
+    });
     await eventually(
       "the management token works",
       () => call<{ AccessorID: string }>(server, ["GET", "/v1/acl/token/self"]),

@@ -1,31 +1,27 @@
 /**
  * Tests commands that run until they are stopped, or that start programs: `lock`, `watch` and
- * `monitor`. `consul` with a Consul agent, `rollcall` with a Consul agent, and `consul` with a
- * Rollcall agent must behave the same.
- *
- * @module-tag consul-1_8
+ * `monitor`. The commands of both programs must behave the same with the agents of both.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { startTranscriptAgent } from "../consul-1.16/cli-runner.ts";
-import { createDirectory, eventually, http, nextAddress, ROLLCALL, run } from "../harness/index.ts";
+import { startTranscriptAgent } from "./cli-runner.ts";
+import {
+  createDirectory,
+  eventually,
+  http,
+  nextAddress,
+  PROGRAMS,
+  ROLLCALL,
+  run,
+  tagsOf,
+} from "../harness/index.ts";
 
-const CONSUL_AGENT = nextAddress();
 const ROLLCALL_AGENT = nextAddress();
-const COMBINATIONS = [
-  { combination: "consul with a Consul agent", command: "consul", address: CONSUL_AGENT },
-  { combination: "rollcall with a Consul agent", command: ROLLCALL, address: CONSUL_AGENT },
-  { combination: "consul with a Rollcall agent", command: "consul", address: ROLLCALL_AGENT },
-] as const;
-
 beforeAll(async () => {
-  await Promise.all([
-    startTranscriptAgent(CONSUL_AGENT, "consul"),
-    startTranscriptAgent(ROLLCALL_AGENT, ROLLCALL),
-  ]);
+  await startTranscriptAgent(ROLLCALL_AGENT, ROLLCALL);
 });
 
 /** A command that runs in the background, and its output so far. */
@@ -90,7 +86,20 @@ const verboseOutput = (setup: string, ...rest: readonly string[]): string =>
 const LOOP_FOREVER = "while :; do sleep 0.1; done";
 const WAIT = "echo ready; exec sleep 600";
 
-describe.each(COMBINATIONS)("$combination", ({ command, address }) => {
+for (const commands of ["rollcall", "consul-1.16"] as const) {
+  for (const agent of ["rollcall", "consul-1.16"] as const) {
+    describe(`${commands} with an agent of ${agent}`, { tags: tagsOf(commands, agent) }, () => {
+      const address = nextAddress();
+      beforeAll(async () => {
+        const started = await startTranscriptAgent(address, PROGRAMS[agent]);
+        return () => started[Symbol.asyncDispose]();
+      });
+      describeCommands(PROGRAMS[commands], address);
+    });
+  }
+}
+
+function describeCommands(command: string, address: string): void {
   const start = (args: readonly string[], stdin = ""): BackgroundCommand =>
     new BackgroundCommand(command, address, args, stdin);
   const runToEnd = async (args: readonly string[], stdin = "") => {
@@ -320,7 +329,25 @@ describe.each(COMBINATIONS)("$combination", ({ command, address }) => {
       expect(stdout.split('"Payload":"b25l"')).toHaveLength(2);
     });
   });
-});
+
+  test("monitor prints the log until interrupted", async () => {
+    await using running = start(["monitor", "-log-level=debug"]);
+    const name = newKey().replace("/", "-");
+    // The command does not report when it is connected, so log lines are generated until one is
+    // printed.
+    await eventually(
+      "a log line is printed",
+      async () => {
+        await put(address, "/v1/agent/service/register", JSON.stringify({ Name: name, Port: 1 }));
+        await put(address, `/v1/agent/service/deregister/${name}`);
+        return running.stdout;
+      },
+      (stdout) => /\[(DEBUG|INFO)\]/.test(stdout),
+    );
+    running.kill("SIGINT");
+    expect(await running.end()).toMatchObject({ exitCode: 0, stderr: "" });
+  });
+}
 
 // The shell starts another process, which keeps the output of the command open for as long as it
 // runs.
@@ -380,30 +407,6 @@ test("connect envoy passes SIGHUP and SIGUSR1 on, and Envoy ends when the comman
   await running.waitForOutput("reopen");
   running.kill("SIGKILL");
   expect((await running.end()).exitCode).toBe(null);
-});
-
-// `consul monitor` prints nothing with a Consul agent: it requests gzip, and cannot decode the
-// stream.
-describe.each(
-  COMBINATIONS.filter(({ combination }) => combination !== "consul with a Consul agent"),
-)("monitor: $combination", ({ command, address }) => {
-  test("prints the log until interrupted", async () => {
-    await using running = new BackgroundCommand(command, address, ["monitor", "-log-level=debug"]);
-    const name = newKey().replace("/", "-");
-    // The command does not report when it is connected, so log lines are generated until one is
-    // printed.
-    await eventually(
-      "a log line is printed",
-      async () => {
-        await put(address, "/v1/agent/service/register", JSON.stringify({ Name: name, Port: 1 }));
-        await put(address, `/v1/agent/service/deregister/${name}`);
-        return running.stdout;
-      },
-      (stdout) => /\[(DEBUG|INFO)\]/.test(stdout),
-    );
-    running.kill("SIGINT");
-    expect(await running.end()).toMatchObject({ exitCode: 0, stderr: "" });
-  });
 });
 
 test("through a link named consul, version starts with Consul's line", async () => {

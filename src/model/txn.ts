@@ -59,7 +59,7 @@ export const TxnOp = struct(
     Service: pointer(struct("TxnServiceOp", { Verb: text(), Node: text(), Service: NodeService })),
     Check: pointer(struct("TxnCheckOp", { Verb: text(), Check: HealthCheck })),
   },
-  // Only servers before Consul 1.8 create these.
+  // The HTTP API has no such operations, but the log of a Consul leader can.
   {
     Intention: any(),
     Session: pointer(struct("TxnSessionOp", { Verb: text(), Session })),

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
-import { ZERO_QUERY } from "../../model/index.ts";
+import { ZERO_QUERY, type Command, type ConfigEntry } from "../../model/index.ts";
 import { any, codecOf, type AnyValue } from "../../encoding/msgpack/index.ts";
 import { RandomBytes } from "../../encoding/msgpack/testkit.ts";
 import { noLogger, noMeter, type Logger } from "../../platform/index.ts";
@@ -18,6 +18,9 @@ import { kvs, register, registration } from "../endpoints/testkit.ts";
 import { createFsm, skipTypes } from "./fsm.ts";
 import { timeCommands } from "../monitoring/server-metrics.ts";
 import {
+  COMMANDS,
+  configEntryCommand,
+  decodeCommand,
   encodeCommand,
   encodeSnapshot,
   encodeStamped,
@@ -247,6 +250,58 @@ test("the leader proposes no command that its followers would refuse", () => {
   const { entriesOf } = createFsm({ store: new Store(), random: simPlatform({ seed: 1 }).random });
   const body = registration("n", { meta: { ["k".repeat(9000)]: "" } });
   expect(() => entriesOf({ type: "Register", body })).toThrow("does not fit the log: map key");
+});
+
+describe("an unknown verb or operation", () => {
+  const marker = { KV: { Verb: "set", DirEnt: { Key: "marker" } } };
+  const inTransactions = ["KV", "Node", "Service", "Check", "Session", "Intention"].map(
+    (kind): [string, number, AnyValue] => {
+      const op = { [kind]: { [kind === "Intention" ? "Op" : "Verb"]: "sett" } };
+      return [`unknown ${kind} verb "sett"`, COMMANDS.Txn.code, { Ops: [marker, op] }];
+    },
+  );
+  const types = `KVS Session ACL Tombstone PreparedQuery Intention ConnectCA ConnectCALeaf
+    FederationState SystemMetadata`.split(/\s+/) as Command["type"][];
+  const ofCommands = types.map((type): [string, number, AnyValue] => [
+    `Invalid ${type} operation 'sett'`,
+    COMMANDS[type].code,
+    { Op: "sett" },
+  ]);
+  const entry = configEntryCommand("delete", { Kind: "mesh", Name: "mesh" } as ConfigEntry);
+  const cases = [
+    ...[...inTransactions, ...ofCommands].map(
+      ([error, code, body]) =>
+        [error, Buffer.concat([Uint8Array.of(code), ANY.encode(body)])] as const,
+    ),
+    [
+      "Invalid ConfigEntry operation 'sett'",
+      encodeCommand({ ...entry, body: { ...entry.body, Op: "sett" } } as Command),
+    ] as const,
+  ];
+
+  test.each(cases)("in the log has no effect, and is logged: %s", (error, data) => {
+    const logged: unknown[] = [];
+    const fsm = start({ ...noLogger, warn: (_, fields) => logged.push(fields) });
+    // A fault would keep the entry out of the log, and an exception would mark the server as damaged.
+    expect(fsm.faultOf(entryOf(1, data))).toBeUndefined();
+    fsm.apply(entryOf(1, data));
+    expect(fsm.store.sizeBytes).toBe(0);
+    expect(logged).toEqual([{ index: 1, error }]);
+    expect(fsm.apply(entryOf(2, encodeCommand(kvs("set", "key")))).kind).toBe("done");
+  });
+
+  test.each(cases)("is not proposed: %s", (error, data) => {
+    const { random } = simPlatform({ seed: 1 });
+    const { entriesOf } = createFsm({ store: new Store(), random });
+    expect(() => entriesOf(decodeCommand(data) as Command)).toThrow(error);
+  });
+
+  test("is logged a limited number of times", () => {
+    let count = 0;
+    const { apply } = start({ ...noLogger, warn: () => (count += 1) });
+    for (let index = 1; index <= 1000; index += 1) apply(entryOf(index, cases[0]![1]));
+    expect(count).toBe(100);
+  });
 });
 
 describe("a command or record of an unknown type", () => {

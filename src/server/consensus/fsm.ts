@@ -3,8 +3,8 @@
  * restores snapshots.
  */
 import { runSteps, type Steps } from "../../collections/index.ts";
-import { messageOf, RollcallError } from "../../errors/index.ts";
-import type { Command, SkipsType } from "../../model/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import type { Command, SkipsType, TxnResponse } from "../../model/index.ts";
 import { noLogger, type Logger, type Random, type Scheduler } from "../../platform/index.ts";
 import type { Entry, StateMachine } from "../../raft/index.ts";
 import {
@@ -19,6 +19,7 @@ import {
   isChunk,
   splitCommand,
   Store,
+  unknownOperationOf,
   type ApplyResult,
   type CommandChunk,
   type CommandStamp,
@@ -55,7 +56,7 @@ export interface Fsm {
   /**
    * Encodes a command as log entries: several if it is too large for one.
    *
-   * @throws {RollcallError} `request/too-large`
+   * @throws {RollcallError} `request/too-large`; `request/refused` for an unknown operation
    */
   readonly entriesOf: (command: Command, stamp?: CommandStamp) => readonly CommandChunk[];
 }
@@ -108,7 +109,10 @@ export function createFsm({
       const decoded = whole === undefined ? undefined : decodeStamped(whole, skipsType);
       if (decoded === undefined) return NOTHING_DONE;
       const result = yield* apply(index, decoded.command, decoded.stamp);
-      skips.reportTemplate(index, decoded.command, result);
+      if (hasFailed(result)) {
+        skips.reportTemplate(index, decoded.command, result);
+        skips.reportUnknownOperation(index, decoded.command);
+      }
       return result;
     } catch (error) {
       if (error instanceof RollcallError) return skips.skip(entry, error);
@@ -163,6 +167,9 @@ function entriesOf(
   stamp: CommandStamp | undefined,
   operations: Random,
 ): readonly CommandChunk[] {
+  const unknown = unknownOperationOf(command);
+  if (unknown !== undefined) throw refused(unknown);
+
   const { encoded, commandBytes } = encodeStamped(command, stamp);
   const entries = splitCommand(encoded, () => drawOperationId(operations), commandBytes);
   const fault = hasOnlyKeys(command) ? undefined : faultOfCommand(encoded);
@@ -170,12 +177,17 @@ function entriesOf(
   throw new RollcallError("request/too-large", `The request does not fit the log: ${fault}`);
 }
 
+/** Returns whether a command was refused, or is a transaction that was rolled back. */
+const hasFailed = (result: ApplyResult): boolean =>
+  result.kind === "refused" || Boolean((result.value as Partial<TxnResponse> | null)?.Errors);
+
 /** Logs the entries that a server does not apply, up to a limit. */
 class SkippedEntries {
   readonly #logger: Logger;
   #skipCount = 0;
-  /** Invalid templates have their own count, so that they cannot hide other skips. */
+  /** Clients cause these two kinds. Each has its own count, so that it cannot hide other skips. */
   #templateCount = 0;
+  #operationCount = 0;
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -214,6 +226,21 @@ class SkippedEntries {
       "did not store a prepared query with an invalid template; if the leader lists this query, correct its template",
       // The whole ID would be enough to run the query with its stored token.
       { index, id: command.body.Query.ID.slice(0, 8), error: message.slice(0, 500) },
+    );
+  }
+
+  /**
+   * Logs a command that has failed because of an unknown verb or operation. That is usually a typo,
+   * which the leader has refused too. But a later version of Consul may have applied the command.
+   */
+  reportUnknownOperation(index: number, command: Command): void {
+    const error = unknownOperationOf(command);
+    if (error === undefined) return;
+    this.#operationCount += 1;
+    if (this.#operationCount > LOGGED_SKIPS_MAX) return;
+    this.#logger.warn(
+      'did not apply a write with an unknown verb; unless a client mistyped it, run "rollcall operator verify"',
+      { index, error: error.slice(0, 500) },
     );
   }
 }

@@ -1,8 +1,8 @@
 /**
- * The operation `get-or-empty` of transactions, which Consul has since version 1.13. Servers with
- * Consul 1.8 reject it when they apply the log, so it is replaced by operations that they know:
- * `get` if the key exists, otherwise `check-not-exists`. Both fail if another write changes that
- * before the transaction is applied.
+ * Keeps the verb `get-or-empty` of transactions out of the log. A follower that runs Rollcall 3.0.0
+ * doesn't know it, and would silently drop the whole transaction during an upgrade. So the leader
+ * replaces it: by `get` if the key exists, otherwise by `check-not-exists`. Both fail if another
+ * write changes that before the transaction is applied.
  */
 import { startsWith } from "../../encoding/go/index.ts";
 import type { TxnOp } from "../../model/index.ts";

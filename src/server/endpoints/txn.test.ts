@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { Node as NodeSchema, ZERO_CHECK, ZERO_KV_ENTRY, type TxnOp } from "../../model/index.ts";
+import {
+  DEFAULT_SERVICE,
+  Node as NodeSchema,
+  ZERO_CHECK,
+  ZERO_KV_ENTRY,
+  type TxnOp,
+} from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import { endpointsUnderTest, query, register, session } from "./testkit.ts";
 
@@ -96,6 +102,27 @@ test("a transaction cannot end a session and acquire its lock during the lock de
   expect(await run(deletion, lock(other))).toMatchObject({
     Errors: [{ OpIndex: 1, What: 'failed to lock key "lock" due to lock delay' }],
   });
+});
+
+test("a transaction with unknown verbs fails with Consul's errors, and never enters the log", async () => {
+  const { delegate, store } = endpointsUnderTest(1);
+  const [Verb, Node, blank] = ["sett", "n", { ...kv("", ""), KV: null }];
+  const Ops = [
+    kv("set", "a"),
+    kv(Verb, "a"),
+    { ...blank, Node: { Verb, Node: { ...zeroValue(NodeSchema), Node } } },
+    { ...blank, Service: { Verb, Node, Service: { ...DEFAULT_SERVICE, Service: "web" } } },
+    { ...blank, Check: { Verb, Check: { ...ZERO_CHECK, Node, CheckID: "c" } } },
+  ];
+  const before = store.lastIndex;
+  expect(await delegate.call("Txn.Apply", { Datacenter: "dc1", Token: "", Ops })).toEqual({
+    Results: null,
+    Errors: ["KV", "Node", "Service", "Check"].map((kind, at) => ({
+      OpIndex: at + 1,
+      What: `unknown ${kind} verb "sett"`,
+    })),
+  });
+  expect(store.lastIndex).toBe(before);
 });
 
 test("limits the operations of a transaction", async () => {

@@ -24,7 +24,12 @@ import {
   txnAccessFaults,
   withFilterNote,
 } from "../access/index.ts";
-import { faultOfCheckKey, type ReadView } from "../state/index.ts";
+import {
+  faultOfCheckKey,
+  missingRecordText,
+  unknownVerbOf,
+  type ReadView,
+} from "../state/index.ts";
 import {
   ANY_ADDRESSES,
   MISSING_SERVICE_NAME,
@@ -70,6 +75,12 @@ export const txnHandlers: Handlers<"Txn"> = {
     }
 
     const applied = withoutIgnored(caller, Ops);
+    const refusals = applied.flatMap((op) => {
+      const What = unknownVerbOf(op) ?? partialIdFault(op);
+      return What === undefined ? [] : { OpIndex: Ops.indexOf(op), What };
+    });
+    if (refusals.length > 0) return { Results: null, Errors: refusals };
+
     requireFewRepeatedTags(
       context.store.view(),
       applied.flatMap(({ Service: op }) => (isUpsert(op) ? [op.Service] : [])),
@@ -155,8 +166,7 @@ function* read(
   const Errors = validate(context, ops, caller);
   if (Errors !== undefined) return { Results: null, Errors };
   const applied = withoutIgnored(caller, ops);
-  const exists = expectedKeys(view, applied);
-  const response = yield* context.store.readTxn(withoutGetOrEmpty(applied, exists), view);
+  const response = yield* context.store.readTxn(applied, view);
   return yield* readable(caller, response, ops, applied);
 }
 
@@ -297,6 +307,13 @@ function nodeFault({ Verb, Node }: NonNullable<TxnOp["Node"]>): string | undefin
 }
 
 /**
+ * Refuses to propose a `get` with only a part of a node's ID. Servers that run Consul would find
+ * the node and commit the transaction, but those that run Rollcall 3.0.0 would roll it back.
+ */
+const partialIdFault = (op: TxnOp): string | undefined =>
+  op.Node?.Node.ID && validateUuid(op.Node.Node.ID) ? missingRecordText(op) : undefined;
+
+/**
  * Returns whether a verb deletes. Deletions are validated less strictly, because a snapshot of
  * Consul can contain records that cannot be written here.
  */
@@ -307,8 +324,7 @@ function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string 
   const fault = validateMeshFields(Service) ?? validatePorts(Service);
   if (fault !== undefined) return fault;
   if (Service.ID !== "" && Service.Service === "") return MISSING_SERVICE_NAME;
-  // Consul 1.8 refuses such a service when it applies the command. Later versions store it, and it
-  // cannot be deregistered.
+  // Consul stores such a service, which then cannot be deregistered.
   if (Service.ID === "" && !isDeletion(Verb)) {
     return "failed inserting service: object missing primary index";
   }

@@ -28,7 +28,7 @@ function decoded(bytes: Uint8Array): Command {
  */
 const WITHOUT_WEIGHTS = "fsm/log-00-Register-service.bin";
 
-/** Fields that Consul 1.8 does not have. They are zero after decoding, and are not encoded then. */
+/** Fields that the recordings do not have. They are zero after decoding, and are not encoded then. */
 const NEWER_FIELDS = new Set(
   `AccessLogs AI DestinationPartition DestinationPeer DestinationPort DisableRedirects EnvoyExtensions ExposedPort H2PING H2PingUseTLS HasEmptyResult
   Interval LocalBindSocketMode LocalBindSocketPath LocalServiceSocketPath Locality Mode MutualTLSMode OSService PeerName Ports
@@ -58,7 +58,7 @@ describe("recorded commands of Consul's log", () => {
     expect(hex(encodeCommand(command))).toBe(hex(recorded.bytes));
   });
 
-  test("every type of Consul 1.8 has a recording", () => {
+  test("every type up to 30 has a recording", () => {
     const seen = new Set(recordings.map(({ bytes }) => (bytes[0] ?? 0) & 0x7f));
     const known = Array.from({ length: 128 }, (_, code) => code).filter((code) =>
       knows(Uint8Array.of(code)),

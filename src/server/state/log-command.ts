@@ -108,7 +108,7 @@ const protobufBody = <T>(type: MessageType<T>): BodyCodec<T> => ({
 
 /**
  * The codec of a deregistration, which preserves whether `PeerName` was present. Consul 1.16 writes
- * that field even if it is empty, and Consul 1.8 does not have it.
+ * that field even if it is empty, and older log entries do not have it.
  */
 const DEREGISTER = msgpackCodec(
   struct("DeregisterRequest", DeregisterRequest.properties, {

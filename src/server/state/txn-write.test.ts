@@ -60,6 +60,16 @@ function storeUnderTest() {
 const whatOf = ({ Errors }: TxnResponse): readonly string[] =>
   (Errors ?? []).map(({ What }) => What);
 
+test("a get with the start of a node's ID fails only if a Rollcall leader has logged it", () => {
+  const { store, txn } = storeUnderTest();
+  txn(node("set", { Node: "n2", ID: SESSION }));
+  const get = node("get", { ID: SESSION.slice(0, 11) });
+  expect(txn(get).Results).toMatchObject([{ Node: { Node: "n2" } }]);
+  const command = { type: "Txn", body: { Datacenter: "dc1", Ops: [get] } } as const;
+  const stamp = { wallMs: 1, accessorId: "", source: "" };
+  expect(store.apply(9, command, stamp)).toMatchObject({ value: { Errors: [{ OpIndex: 0 }] } });
+});
+
 describe("a failed operation returns Consul's error text", () => {
   test.each<readonly [TxnOp, string]>([
     [kv("get", "z"), `key "z" doesn't exist`],

@@ -34,6 +34,7 @@ import { deletesMisspelledInstance, MISSING_SERVICE } from "./catalog/check-spel
 import { applyIntentionOfTxn } from "./mesh/legacy-intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { applyKvs } from "./kv/kv-write.ts";
+import { getText } from "./opaque-record.ts";
 import { deleteSession } from "./catalog/session-write.ts";
 import type { WriteTx } from "./write-tx.ts";
 
@@ -44,6 +45,8 @@ export function* applyTxn(tx: WriteTx, ops: readonly TxnOp[]): Steps<TxnResponse
   for (const op of ops) {
     OpIndex++;
     try {
+      const unknown = unknownVerbOf(op);
+      if (unknown !== undefined) throw refused(unknown);
       if (op.KV === null) for (const result of yield* applyOtherOp(tx, op)) Results.push(result);
       else {
         for (const KV of yield* applyKvOp(tx, op.KV)) {
@@ -64,6 +67,25 @@ export function* applyTxn(tx: WriteTx, ops: readonly TxnOp[]): Steps<TxnResponse
   tx.rollback();
   return { Results: null, Errors };
 }
+
+const CATALOG_VERBS = ["get", "set", "cas", "delete", "delete-cas"] as const;
+type CatalogVerb = (typeof CATALOG_VERBS)[number];
+
+/** Returns Consul's error for an operation whose verb is unknown, or undefined. */
+export function unknownVerbOf(op: TxnOp): string | undefined {
+  const { KV, Node, Service, Check, Session, Intention } = op;
+  if (KV !== null) return OPERATION_OF_VERB.has(KV.Verb) ? undefined : unknownVerb("KV", KV.Verb);
+  if (Node !== null) return unknownVerb("Node", Node.Verb, CATALOG_VERBS);
+  if (Service !== null) return unknownVerb("Service", Service.Verb, CATALOG_VERBS);
+  if (Check !== null) return unknownVerb("Check", Check.Verb, CATALOG_VERBS);
+  if (Session) return unknownVerb("Session", Session.Verb, ["delete"]);
+  if (!Intention) return undefined;
+  const verb = getText(Intention as OpaqueRecord, "Op");
+  return unknownVerb("Intention", verb, ["create", "update", "delete"]);
+}
+
+const unknownVerb = (noun: string, verb: string, known: readonly string[] = []) =>
+  known.includes(verb) ? undefined : `unknown ${noun} verb ${goQuote(verb)}`;
 
 const NO_RESULT: TxnResult = { KV: null, Node: null, Service: null, Check: null };
 
@@ -95,11 +117,9 @@ function* applyOtherOp(tx: WriteTx, op: TxnOp): Steps<readonly TxnResult[]> {
 
 /** Applies an operation that only servers send. It has no result. */
 function applyInternalOp(tx: WriteTx, { Intention, Session }: TxnOp): void {
-  const intention: unknown = Intention ?? null;
-  if (intention !== null) applyIntentionOfTxn(tx, intention as OpaqueRecord);
-  else if (Session === undefined || Session === null) throw refused("no operation specified");
-  else if (Session.Verb === "delete") deleteSession(tx, Session.Session.ID);
-  else throw refused(`unknown Session verb ${goQuote(Session.Verb)}`);
+  if (Session) deleteSession(tx, Session.Session.ID);
+  else if (Intention) applyIntentionOfTxn(tx, Intention as OpaqueRecord);
+  else throw refused("no operation specified");
 }
 
 type KvOperation = (
@@ -146,6 +166,7 @@ const KV_OPERATIONS: Readonly<Record<string, KvOperation>> = {
   "delete-tree": kvsOperation("delete-tree"),
   "delete-cas": kvsOperation("delete-cas", (key) => `failed to delete key ${key}, index is stale`),
   get: (tx, wanted) => [requireKey(tx, wanted)],
+  "get-or-empty": (tx, wanted) => [tx.tables.kv.get(wanted.Key) ?? withoutValue(wanted)],
   "get-tree": (tx, { Key }) => tx.tables.kv.rows.valuesInSteps(Key),
   "check-index": (tx, wanted) => {
     const entry = requireKey(tx, wanted, "failed to check index, ");
@@ -179,8 +200,7 @@ function* applyKvOp(
   tx: WriteTx,
   { Verb: verb, DirEnt, HasEmptyResult }: NonNullable<TxnOp["KV"]>,
 ): Steps<readonly DirEntry[]> {
-  const operation = OPERATION_OF_VERB.get(verb);
-  if (operation === undefined) throw refused(`unknown KV verb ${goQuote(verb)}`);
+  const operation = OPERATION_OF_VERB.get(verb) as KvOperation;
   const outcome = operation(tx, DirEnt);
   const results = "next" in outcome ? yield* outcome : outcome;
   return HasEmptyResult ? [withoutValue(DirEnt)] : results;
@@ -224,11 +244,24 @@ function* applyNodeOp(tx: WriteTx, { Verb, Node: node }: NodeOp): Steps<readonly
   return yield* applyVerb(Verb, "Node", {
     description: describeNode(node),
     expectedIndex: node.ModifyIndex,
-    get: () => (node.ID === "" ? byName() : nodeById(tx.tables, node.ID)),
+    get: () => (node.ID === "" ? byName() : findNodeById(tx, node.ID)),
     getForCas: byName,
     set: () => putNode(tx, node),
     remove: () => deleteNode(tx, node.Node),
   });
+}
+
+/**
+ * Finds a node by its ID. Consul also accepts the start of an ID, in whole bytes and with hyphens
+ * anywhere, and takes the first match. A Rollcall leader accepts only whole IDs, so a command with
+ * its stamp must fail again when the log is replayed.
+ */
+function findNodeById({ tables, isStamped }: WriteTx, id: string): Node | undefined {
+  if (isStamped) return nodeById(tables, id);
+  const digits = foldCase(id).replaceAll("-", "");
+  if (id.length > 36 || id.length - digits.length > 4 || digits.length % 2 !== 0) return undefined;
+  const groups = /^(.{0,8})(.{0,4})(.{0,4})(.{0,4})(.*)$/s.exec(digits)?.slice(1) ?? [];
+  return tables.nodes.index("byId").values(groups.filter(Boolean).join("-"))[0];
 }
 
 function* applyServiceOp(
@@ -247,10 +280,7 @@ function* applyServiceOp(
   });
 }
 
-/**
- * Returns the error of any operation on a check without a node or an ID. Consul 1.8 refuses only to
- * store such a check.
- */
+/** Returns the error of any operation on a check without a node or an ID. */
 export const faultOfCheckKey = ({ Node, CheckID }: HealthCheck): string | undefined =>
   Node === "" || CheckID === ""
     ? "failed health check lookup: index error: object is missing a value for this index"
@@ -280,7 +310,7 @@ function* applyVerb<R extends { readonly ModifyIndex: number }>(
   target: CatalogRecord<R>,
 ): Steps<readonly R[]> {
   const { description, expectedIndex } = target;
-  switch (verb) {
+  switch (verb as CatalogVerb) {
     case "get":
       return [requireRecord(target)];
     case "set":
@@ -302,8 +332,6 @@ function* applyVerb<R extends { readonly ModifyIndex: number }>(
       }
       yield* target.remove();
       return [];
-    default:
-      throw refused(`unknown ${noun} verb ${goQuote(verb)}`);
   }
 }
 

@@ -5530,10 +5530,6 @@ export interface ServerReport {
   readonly LostServices: readonly LostService[] | null;
   /** Expired or soon-to-expire tokens that were used on this server in the past hour. */
   readonly ExpiringTokens: readonly ExpiringToken[] | null;
-  /** Up to 20 `.run/` folders that still have keys from `rollcall run` 2.0. A name is empty if your token can't read the folder. With a million keys, a new folder can take 17 minutes to appear. */
-  readonly LeftoverFolders: readonly string[] | null;
-  /** Whether `LeftoverFolders` is unknown, because the server is still searching its keys or has no usable data. */
-  readonly IsScanningKeys: boolean;
   /** The notification receivers configured on the server. */
   readonly Receivers: readonly ReceiverState[] | null;
   /** Whether this server is responsible for sending notifications. */

@@ -187,8 +187,6 @@ function keyVersions(): Versions {
   const older = OWN_KEYS.filter(({ effect }) => effect.kind !== "enterprise")
     .filter((row) => faultOfRow(row) !== undefined)
     .map(({ key }) => key)
-    // Consul has never had this key.
-    .filter((key) => key !== "api_compatibility")
     .filter((key) => !later.some((name) => key === name || key.startsWith(`${name}.`)));
   return { "1.8": older, ...KEYS };
 }

@@ -26,7 +26,7 @@ export function longestKeyPath(key: string): string {
 }
 
 /**
- * Matches the keys that `rollcall run` of version 2.0 wrote, such as `app/.run/web/good`. They hold
- * copies of settings, which can be secrets.
+ * Matches keys such as `app/.run/web/good`, which an existing cluster can still have. They hold
+ * copies of an app's settings, which can be secrets.
  */
 export const LEFTOVER_KEY = /\/\.run\/[^/]+\/(?:turn|good)$/;

@@ -12,8 +12,8 @@
  * Consul skips a check whose ChkType has an unknown field, and the check's service then counts as
  * healthy. So options that it does not have are written to "Refined", which it ignores.
  *
- * The files of Consul 1.8, and of Rollcall 1.3 in its mode for that version, have other names and
- * fewer fields. The agent reads them, and replaces them.
+ * Older files are named after the MD5 hash of the ID, which is deprecated in Consul, and have fewer
+ * fields. The agent reads them, and replaces them.
  */
 import { createHash } from "node:crypto";
 import {
@@ -41,7 +41,7 @@ import {
 } from "../../model/index.ts";
 import type { CheckEntry, ServiceEntry } from "./local-state.ts";
 
-/** The options that "Refined" can contain. Only files of Rollcall 1.3 have the first four there. */
+/** The options that "Refined" can contain. Only older files have the first four there. */
 const refinements = {
   DisableRedirects: omitEmpty(bool()),
   TCPUseTLS: omitEmpty(bool()),
@@ -123,7 +123,7 @@ const readStateFile = jsonDecoder(StateFile, { unknown: "ignore" });
 /** Returns the name of the file for the service or check with this ID. */
 export const fileNameOf = (id: string): string => createHash("sha256").update(id).digest("hex");
 
-/** Returns the name that Consul 1.8 gives to that file. */
+/** Returns the older name of that file, which is deprecated in Consul. */
 export const oldFileNameOf = (id: string): string => createHash("md5").update(id).digest("hex");
 
 export type PersistedService = Pick<ServiceEntry, "service" | "token" | "isSidecar">;

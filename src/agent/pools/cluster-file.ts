@@ -21,7 +21,7 @@ export interface StoredCluster {
   readonly id: string;
   /** The node IDs of the Raft configuration. */
   readonly peers: readonly string[];
-  /** The last gossip entry of each other Raft peer. A file that 1.2.0 wrote has none. */
+  /** The last gossip entry of each other Raft peer. A stored file can lack this list. */
   readonly members: readonly StoredMember[];
 }
 

@@ -128,27 +128,6 @@ test("-lock allows a session and that lock, but no write to the settings", async
   expect((await cluster.send("session/create", {})).status).toBe(403);
 });
 
-test.for([
-  'service_prefix "" { policy = "read" }\nquery_prefix "" { policy = "read" }',
-  'service "pay" { policy = "read" }\nquery "pay" { policy = "read" }',
-])("updates a policy of version 2.0.0 without any flag: %j", async (lookups) => {
-  await using cluster = await startCluster();
-  const Rules = `service "orders" { policy = "write" }
-node_prefix "" { policy = "read" }
-${lookups}
-key_prefix "a/" { policy = "list" }
-key "a/.run/orders/turn" { policy = "write" }
-key "a/.run/orders/good" { policy = "write" }
-`;
-  const Description = "Service orders, from rollcall secure add-service";
-  await cluster.asRoot("acl/policy", { Name: "service-orders", Description, Rules });
-
-  const { stdout } = await cluster.add();
-  expect(stdout).toContain(lookups.split("\n")[1]);
-  expect(stdout).not.toContain(".run");
-  expect(await cluster.mayList("a/")).toBe(true);
-});
-
 test("-calls takes the DNS names that the app looks up", async () => {
   await using cluster = await startCluster();
   await cluster.add("-calls=pay.query.consul,v2.ledger.service.dc1.consul");

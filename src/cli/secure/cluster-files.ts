@@ -50,7 +50,7 @@ export const USUAL_CONFIG_DIRS: ReadonlySet<string> = new Set([
 
 /** The file with the hashes of the secrets whose tokens have existed, one on each line. */
 export const TOKEN_RECORD_FILE = "operator/created-tokens";
-/** The line that marks this record as complete. Version 1.2.0 created tokens without a record. */
+/** The line that marks this record as complete. Without it, unlisted tokens may have existed. */
 export const COMPLETE_RECORD_LINE = "# All tokens that were created are listed in this file.";
 
 export const AUTHORITY_DAYS = 10 * 365;

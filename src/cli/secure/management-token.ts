@@ -10,7 +10,7 @@ import { Failure, type CommandContext } from "../base/command.ts";
 import { readOperatorVariable, type AclConnection } from "./acl-connection.ts";
 import { readOptionalFile } from "./cluster-directory.ts";
 
-/** Version 1.3.0 keeps a deleted token from returning only if it has this description. */
+/** The description that servers give the initial management token. */
 const DESCRIPTION = "Initial Management Token";
 
 const replacedTokensPath = (root: string): string => `${root}/operator/replaced-tokens`;

@@ -25,14 +25,12 @@ const SESSIONS = rule("session_prefix", "", "write");
 
 const sortedSet = (names: readonly string[]): string[] => [...new Set(names)].toSorted();
 
-/** @param namesOf returns the names under which a called service must be readable */
-function formatLookups(
-  service: string,
-  calls: readonly string[],
-  namesOf: (called: string) => readonly string[],
-): string[] {
+const withSidecar = (name: string): string[] => [name, `${name}-sidecar-proxy`];
+
+/** Returns the rules by which the service looks up the called services and their sidecars. */
+function formatLookups(service: string, calls: readonly string[]): string[] {
   const named = sortedSet(calls).flatMap((name) => [
-    ...(name === service ? [] : namesOf(name).map((one) => rule("service", one))),
+    ...(name === service ? [] : withSidecar(name).map((one) => rule("service", one))),
     rule("query", name),
   ]);
   return [
@@ -43,10 +41,9 @@ function formatLookups(
 }
 
 function formatRules(service: string, { configs, calls, locks }: ServiceAccess): string {
-  const withSidecar = (name: string) => [name, `${name}-sidecar-proxy`];
   const rules = [
     ...withSidecar(service).map((name) => rule("service", name, "write")),
-    ...formatLookups(service, calls, withSidecar),
+    ...formatLookups(service, calls),
     // This equals `read`, except with `acl.enable_key_list_policy`, where `read` can't list keys.
     ...sortedSet(configs).map((prefix) => rule("key_prefix", prefix, "list")),
     // A lock with several holders has a key for each of them.
@@ -54,19 +51,6 @@ function formatRules(service: string, { configs, calls, locks }: ServiceAccess):
     locks.length === 0 ? "" : SESSIONS,
   ];
   return [...new Set(rules)].join("");
-}
-
-/** Returns the rules that version 2.0.0 wrote, which are no manual edit either. */
-function formatOldRules(service: string, { configs: [config], calls }: ServiceAccess): string {
-  const settings = (prefix: string) => [
-    rule("key_prefix", prefix, "list"),
-    ...["turn", "good"].map((name) => rule("key", `${prefix}.run/${service}/${name}`, "write")),
-  ];
-  return [
-    rule("service", service, "write"),
-    ...formatLookups(service, calls, (name) => [name]),
-    ...(config === undefined ? [] : settings(config)),
-  ].join("");
 }
 
 function parseRules(rules: string): ServiceAccess {
@@ -115,7 +99,7 @@ export async function writeServicePolicy(
   const current = parseRules(policy.Rules);
   const unedited = formatRules(service, current);
   const Rules = formatWanted(current);
-  if (policy.Rules !== unedited && policy.Rules !== formatOldRules(service, current)) {
+  if (policy.Rules !== unedited) {
     // Manual edits stay, unless the flags ask for a change.
     if (Rules === unedited) return policy;
     throw new Failure(

@@ -2,7 +2,7 @@
  * The problems that no check shows, in virtual time: lost services, expiring tokens, a DNS without
  * a token, and servers outside Raft.
  */
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { query } from "../../dns/testkit.ts";
 import type { Topic } from "../../status/index.ts";
@@ -383,30 +383,4 @@ test("reports a server that runs outside the Raft configuration", { tags: "ci" }
   );
   await clock.run(120_000);
   expect(await problems("Servers")).toBe("");
-});
-
-test("names leftover .run/ keys until they are deleted, but only to a token that reads them", async () => {
-  const agent = await startTestAgent(ACLS);
-  onTestFinished(() => agent.platform.clock.until(agent.stop()));
-  const { clock, put, createToken, problems } = toolsFor(agent);
-  const remove = (key: string) => agent.call(`DELETE /v1/kv/${key}?token=root`);
-  const { SecretID } = await createToken("monitor", LEAST_RULES);
-  await put("kv/mine/.run/notes", {});
-  expect(await problems("Rollouts", "-token=root")).toBe("");
-
-  const keys = ["a/.run/web/good", "a/.run/web/turn", "b/c/.run/api/good"];
-  for (const key of keys) await put(`kv/${key}`, {});
-  await clock.run(1000);
-  const start = "rollouts:leftover-keys warning Leftover .run/ keys may hold old secrets.";
-  expect(await problems("Rollouts", `-token=${SecretID}`)).toBe(
-    `${start} You need key:read to see where they are`,
-  );
-
-  const shown = [];
-  for (const key of keys.toReversed()) {
-    shown.push((await problems("Rollouts", "-token=root")).replace(start, ""));
-    await remove(key);
-  }
-  expect(shown).toEqual([" Delete a/.run/, b/c/.run/", " Delete a/.run/", " Delete a/.run/"]);
-  expect(await problems("Rollouts", "-token=root")).toBe("");
 });

@@ -30,12 +30,6 @@ export const KEYS_WITHOUT_EFFECT: readonly KeyRow[] = [
     "all agents understand versions 2 and 3; other versions are refused",
     "RPCProtocol",
   ),
-  refused(
-    "api_compatibility",
-    "text",
-    "current",
-    "Rollcall 2.0 removed the Consul 1.8 HTTP API. Check that your applications work with the Consul 1.16 API, then delete this setting. Consul 1.8 agents can stay in the cluster without it",
-  ),
   refused("raft_protocol", "int", 3, "servers use only version 3", "RaftProtocol"),
   unsupported(
     "raft_logstore",

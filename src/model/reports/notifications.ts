@@ -9,7 +9,7 @@ export const NOTIFY_FEATURE = "nt";
 
 /**
  * The values of that tag. A `blind` server cannot read the cluster, so it sends only if no other
- * server can. Servers of 1.3.0 announce and choose only the value 1, so both versions agree.
+ * server can.
  */
 export const READINESS = { ready: 1, blind: 2 } as const;
 export type Readiness = keyof typeof READINESS;

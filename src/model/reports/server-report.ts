@@ -67,14 +67,6 @@ export const ServerReport = struct("ServerReport", {
   ExpiringTokens: list(ExpiringToken, {
     description: "Expired or soon-to-expire tokens that were used on this server in the past hour.",
   }),
-  LeftoverFolders: list(text(), {
-    description:
-      "Up to 20 `.run/` folders that still have keys from `rollcall run` 2.0. A name is empty if your token can't read the folder. With a million keys, a new folder can take 17 minutes to appear.",
-  }),
-  IsScanningKeys: bool({
-    description:
-      "Whether `LeftoverFolders` is unknown, because the server is still searching its keys or has no usable data.",
-  }),
   Receivers: list(ReceiverState, {
     description: "The notification receivers configured on the server.",
   }),

@@ -123,7 +123,7 @@ export async function readStoredLog(
     const known = mark ?? NO_DAMAGE;
     mark = { ...known, reason: loss.reason, lost: latestOf(known.lost, loss.lost) };
   }
-  // Version 1.3 started without its term, so an earlier mark can record that loss too.
+  // A stored mark can record the loss of the term too, if the server has run on without it.
   if (mark !== undefined && isTermLost(mark.lost)) throw lostTermError(directory);
 
   if (mark !== undefined && loss !== undefined) {

@@ -24,13 +24,13 @@ import {
 import { valueOf, type EndpointContext } from "./handler.ts";
 
 const KEY_PREFIX = "deleted-initial-token-";
-/** The values of a mark. Version 1.3.0 writes only the first, but respects both. */
+/** The values of a mark. Both keep the token from being created again. */
 const PERMANENT = "true";
 const TEMPORARY = "temporary";
 /** A log command changes only one mark, so this many commands are proposed at once. */
 const CONCURRENT_WRITES = 64;
 
-/** The descriptions of the initial management token: the current one, and that of Consul 1.8. */
+/** The descriptions of the initial management token: the current one, and one in stored data. */
 export const INITIAL_TOKEN_DESCRIPTIONS = ["Initial Management Token", "Master Token"] as const;
 
 export const isDescribedAsInitial = ({ Description }: AclToken): boolean =>

@@ -14,15 +14,12 @@ import { indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 
-/** Removes the names of the services, tokens and folders that the caller may not read. */
+/** Removes the names of the services and tokens that the caller may not read. */
 function readableReport(report: ServerReport, authorizer: Authorizer): ServerReport {
   const [services, tokens] = [report.LostServices ?? [], report.ExpiringTokens ?? []];
   return {
     ...report,
     LostServices: services.filter(({ Name }) => authorizer.allows("service", Name, "read")),
-    LeftoverFolders: (report.LeftoverFolders ?? []).map((folder) =>
-      authorizer.allows("key", folder, "read") ? folder : "",
-    ),
     ExpiringTokens: authorizer.allows("acl", "", "read")
       ? tokens
       : tokens.map((token) => ({ ...token, AccessorID: "", Description: "" })),

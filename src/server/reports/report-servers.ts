@@ -8,16 +8,15 @@ import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts"
 import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
 import { meshExpiries } from "../monitoring/gauges.ts";
-import type { LeftoverKeys } from "./leftover-keys.ts";
 import type { ServerNotifications } from "./notifications.ts";
 import type { ServerSetup } from "../server-setup.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerUsage } from "../usage/index.ts";
 
 /**
- * The time for which a server waits for its disk and its scan of keys while it prepares its report.
- * It is shorter than the others wait for that report, because a server whose disk hangs must still
- * report its condition.
+ * The time for which a server waits for its disk while it prepares its report. It is shorter than
+ * the others wait for that report, because a server whose disk hangs must still report its
+ * condition.
  */
 const PREPARE_TIMEOUT_MS = 1000;
 const LIMITS = { timeoutMs: 2000 };
@@ -30,7 +29,6 @@ type ReportOptions = ServerSetup &
     consensus: Pick<Consensus, "condition" | "leader">;
     usage: Pick<ServerUsage, "findRisks">;
     notifications: ServerNotifications;
-    leftoverKeys: LeftoverKeys;
   }>;
 
 /** Returns the reports, sorted by name; for a forwarded request only that of this server. */
@@ -96,9 +94,6 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
   const { platform, config, store, consensus, notifications } = options;
   const DataDir = config.devMode ? "" : config.dataDir;
 
-  const leftovers = consensus.condition.hasState
-    ? options.leftoverKeys.report(PREPARE_TIMEOUT_MS)
-    : { LeftoverFolders: [], IsScanningKeys: true };
   let DiskFreeBytes = -1;
   if (DataDir !== "") {
     const measuring = platform.disk.freeBytes(DataDir).then(
@@ -123,7 +118,6 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     DiskFreeBytes,
     DataDir,
     ...options.usage.findRisks(),
-    ...(await leftovers),
     Receivers: notifications.receivers?.states() ?? [],
     ...(notifications.receivers?.role ?? NO_ROLE),
     Expiries: [

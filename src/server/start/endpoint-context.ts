@@ -18,7 +18,6 @@ import {
 import { runsConsul } from "../gates/feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
 import type { ServerNotifications } from "../reports/notifications.ts";
-import { LeftoverKeys } from "../reports/leftover-keys.ts";
 import { reportServers } from "../reports/report-servers.ts";
 import type { ServerUsage } from "../usage/index.ts";
 import type { Verifier } from "../verify/index.ts";
@@ -160,7 +159,6 @@ function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
     notifications,
   } = options;
   const { clock } = setup.platform;
-  const leftoverKeys = new LeftoverKeys(setup.platform, store);
   return {
     backups: async () => {
       if (backups !== undefined) await pause(clock, NEW_LEADER_MS, backups.firstRound);
@@ -172,7 +170,7 @@ function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
     },
     storage: () => quota.usage,
     servers: (args) =>
-      reportServers({ ...setup, store, consensus, rpc, usage, notifications, leftoverKeys }, args),
+      reportServers({ ...setup, store, consensus, rpc, usage, notifications }, args),
     testReceivers: (args) => notifications.test(args),
     top: async (query, signal, caller) => {
       const { recordServers } = await onThreads(clock, import("../reports/record-servers.ts"));

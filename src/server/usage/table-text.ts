@@ -19,7 +19,7 @@ export interface Summary extends KnownRuns {
   /** The run that has written the text; "" if it records nothing. */
   readonly runId: string;
   readonly nowMs: number;
-  /** Rollcall 2.0 neither writes nor reads this field. */
+  /** A stored text can lack this field, which means that no loss is known. */
   readonly losses?: readonly SavedLoss[];
 }
 

@@ -438,12 +438,6 @@ test("limits.https_handshake_timeout closes a silent connection", async () => {
   expect(stream.readableEnded || stream.destroyed).toBe(true);
 });
 
-test("api_compatibility = 1.8 stops the start, and the error says what to do", async () => {
-  await expect(startTestAgent('api_compatibility = "1.8"')).rejects.toThrow(
-    /api_compatibility is not supported: .*Consul 1.8 HTTP API.*delete this setting/,
-  );
-});
-
 test("service, services, check and checks are registered", async () => {
   await using running = await startTestAgent(
     `service { name = "one" }, services = [{ name = "two" }, { name = "three" }]

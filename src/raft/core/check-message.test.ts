@@ -174,22 +174,10 @@ describe("forged requests", () => {
 });
 
 describe("a request to campaign", () => {
-  test.each([
-    ["from another server", "c"],
-    ["without a sender, if the leader runs Rollcall", ""],
-  ])("%s is ignored", (_, leader) => {
+  test("from another server is ignored", () => {
     const { core, receive } = follower();
-    receive({ kind: "timeoutNow", term: 0, leader });
+    receive({ kind: "timeoutNow", term: 0, leader: "c" });
     expect(core.role).toBe("follower");
-  });
-
-  test("without a sender is accepted from a leader that runs Consul 1.8", () => {
-    const cluster = new TestCluster(["a", "b", "c"], { supportsPreVote: () => false });
-    cluster.elect("a");
-    const { core } = cluster.at("b");
-    const request = { kind: "timeoutNow", term: 0, leader: "" } as const;
-    core.step({ kind: "request", rpc: 1, request }, cluster.now);
-    expect(core.role).toBe("candidate");
   });
 });
 

@@ -80,9 +80,7 @@ export function faultOfOrigin(core: Readonly<CoreState>, request: Request): stri
   const isKnown = leader !== undefined && isLeaderAtItsAddress && core.isMember(leader);
   const hasContact = isKnown && now < refuseVotesUntil;
   const isRefused = leadership === undefined ? hasContact : !leadership.hasSentTimeoutNow;
-  return isRefused
-    ? `it is not from the address of ${senderOf(request) ?? "the leader"}`
-    : undefined;
+  return isRefused ? `it is not from the address of ${senderOf(request)}` : undefined;
 }
 
 /** Returns why the request is invalid, or undefined. */
@@ -179,7 +177,7 @@ function mayHaveUncommittedBackup({ log, commitIndex }: CoreState): boolean {
  * have forged it, or if its sender may lead another cluster.
  */
 export function revealsFailedRestore(core: CoreState, request: Request, fault: string): boolean {
-  const isFromMember = request.isForeign !== true && core.isMember(senderOf(request) ?? "");
+  const isFromMember = request.isForeign !== true && core.isMember(senderOf(request));
   const isFromCluster = isFromMember || request.isFromCluster === true;
   const isTrusted = isFromCluster && request.term > core.log.snapshot.term;
   return isTrusted && mayHaveUncommittedBackup(core) && fault === faultOfOwnSnapshot(core.log);

@@ -252,12 +252,6 @@ export interface Transfer {
   readonly to: ServerId;
   /** When the leader gives up the transfer, and accepts proposals again. */
   readonly deadline: number;
-  /**
-   * The time until which the target gets no heartbeats, if it may be Consul 1.8. A heartbeat that
-   * arrives while such a server stores its new term would end its campaign. The pause is too short
-   * to cost the leader its quorum.
-   */
-  readonly pauseEndsAt: number;
   /** Whether the target was sent TimeoutNow, which happens once it has the whole log. */
   isTargetNotified: boolean;
 }

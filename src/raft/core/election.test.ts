@@ -444,27 +444,7 @@ describe("a leadership transfer", () => {
     expect(cluster.answer("a", call)).toMatchObject({ kind: "done" });
   });
 
-  test("sends no heartbeat together with TimeoutNow to a server without pre-votes", () => {
-    const cluster = new TestCluster(["a", "b", "c"], { supportsPreVote: () => false });
-    cluster.elect("a");
-    const requestsToTarget = (): readonly string[] =>
-      cluster.messages.flatMap((it) =>
-        it.kind === "request" && it.to === "b" ? it.sent.kind : [],
-      );
-    cluster.read("a", "round");
-    cluster.transfer("a", "b");
-    expect(requestsToTarget()).toEqual(["heartbeat"]);
-    while (!requestsToTarget().includes("timeoutNow")) {
-      cluster.read("a", "round");
-      cluster.deliver(0);
-    }
-    cluster.read("a", "round");
-    expect(requestsToTarget()).toEqual(["timeoutNow"]);
-    cluster.settle();
-    expect(cluster.leaders).toEqual(["b"]);
-  });
-
-  test("does not wait for a heartbeat before it sends TimeoutNow to a server with pre-votes", () => {
+  test("does not wait for a heartbeat before it sends TimeoutNow", () => {
     const cluster = new TestCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.read("a", "round");

@@ -25,7 +25,7 @@ import type {
   VoteRequest,
   VoteResponse,
 } from "./messages.ts";
-import { pausesHeartbeats, replicateTo, replicateToAll, syncProgress } from "./replication.ts";
+import { replicateTo, replicateToAll, syncProgress } from "./replication.ts";
 
 /**
  * The factor by which pre-votes are retried sooner than votes. They change no state, and most
@@ -84,18 +84,8 @@ export function campaign(core: CoreState): void {
  */
 export function onTimeoutNow(core: CoreState, { term, leader }: TimeoutNowRequest): void {
   const isOutdated = term !== 0 && term < core.term;
-  if (core.role === "leader" || isOutdated || !isLeader(core, leader)) return;
+  if (core.role === "leader" || isOutdated || leader !== core.leader) return;
   if (canCampaign(core)) becomeCandidate(core, "transfer");
-}
-
-/**
- * Whether the sender of a request is the leader that this server follows.
- *
- * @param sender "" for a server of Consul 1.8, which does not support pre-votes either
- */
-function isLeader({ leader, options }: CoreState, sender: ServerId): boolean {
-  if (sender !== "") return sender === leader;
-  return leader !== undefined && !options.supportsPreVote(leader);
 }
 
 /**
@@ -402,10 +392,8 @@ export function onTransfer(core: CoreState, call: CallId, wanted: ServerId | und
     core.emit({ kind: "refused", call, reason: "impairedTarget" });
     return;
   }
-  const { electionTimeoutMs, leaseTimeoutMs, supportsPreVote } = core.options;
-  const deadline = core.now + electionTimeoutMs;
-  const pauseEndsAt = core.now + (supportsPreVote(to) ? 0 : leaseTimeoutMs / 2);
-  leadership.transfer = { call, to, deadline, pauseEndsAt, isTargetNotified: false };
+  const deadline = core.now + core.options.electionTimeoutMs;
+  leadership.transfer = { call, to, deadline, isTargetNotified: false };
   replicateTo(core, to);
 }
 
@@ -416,7 +404,6 @@ export function sendTimeoutNow(core: CoreState): void {
   if (leadership === undefined || transfer === undefined || transfer.isTargetNotified) return;
   const target = leadership.progress.get(transfer.to);
   if (target?.matchIndex !== core.log.lastIndex || target.isImpaired) return;
-  if (target.heartbeats > 0 && pausesHeartbeats(core, transfer.to)) return;
   transfer.isTargetNotified = true;
   leadership.hasSentTimeoutNow = true;
   requestCampaign(core, transfer.to);

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { encodePeers } from "../wire/index.ts";
 import { isTermExhausted, repairedTerm } from "./check-message.ts";
 import { NO_DATA, type Entry } from "./entry.ts";
-import { senderOf, type Request } from "./messages.ts";
+import { type Request } from "./messages.ts";
 import {
   append,
   commands,
@@ -220,12 +220,6 @@ describe("a request from a foreign address", () => {
       "it is not from the address of c",
     );
     expect(faultOf(follower().at(1000), vote({ isForeign }))).toBeUndefined();
-  });
-
-  test("is refused without a sender", () => {
-    const request = { kind: "timeoutNow", term: 0, leader: "", isForeign } as const;
-    expect(senderOf(request)).toBeUndefined();
-    expect(faultOf(follower(), request)).toBe("it is not from the address of the leader");
   });
 
   test("is answered if it can change nothing", () => {

@@ -60,7 +60,7 @@ export interface InstallSnapshotRequest extends Origin {
 }
 /**
  * The leader's request to start an election at once (thesis §3.10). Its `term` is 0 if it is
- * unknown, as from hashicorp/raft. Its `leader` is "" if it is unknown, as from Consul 1.8.
+ * unknown, as from hashicorp/raft.
  */
 export interface TimeoutNowRequest extends Origin {
   readonly kind: "timeoutNow";
@@ -73,13 +73,9 @@ export type Request =
   | InstallSnapshotRequest
   | TimeoutNowRequest;
 
-/**
- * Returns the ID of the server that has sent a request. Returns undefined if the request does not
- * name its sender.
- */
-export function senderOf(request: Request): ServerId | undefined {
-  const sender = "candidate" in request ? request.candidate : request.leader;
-  return sender === "" ? undefined : sender;
+/** Returns the ID of the server that has sent a request. */
+export function senderOf(request: Request): ServerId {
+  return "candidate" in request ? request.candidate : request.leader;
 }
 
 /**

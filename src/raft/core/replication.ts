@@ -214,17 +214,9 @@ function readIndexOf({ commitIndex, leadership }: CoreState, sent: Index): { rea
   return readIndex === sent ? {} : { readIndex };
 }
 
-/**
- * Whether heartbeats to this server are paused, because it is the target of a transfer. See
- * `Transfer.pauseEndsAt`.
- */
-export function pausesHeartbeats({ leadership, now }: CoreState, to: ServerId): boolean {
-  return leadership?.transfer?.to === to && now < leadership.transfer.pauseEndsAt;
-}
-
 export function sendHeartbeat(core: CoreState, to: ServerId): void {
   const peer = core.leadership?.progress.get(to);
-  if (peer === undefined || peer.heartbeats >= HEARTBEATS_MAX || pausesHeartbeats(core, to)) return;
+  if (peer === undefined || peer.heartbeats >= HEARTBEATS_MAX) return;
   const sent = core.sentRequest("heartbeat");
   peer.heartbeats += 1;
   peer.unansweredSince = Math.min(peer.unansweredSince, core.now);

@@ -56,11 +56,10 @@ describe("the target of a transfer", () => {
     expect(a.tick()).toEqual([]);
   });
 
-  test("gets no heartbeats for half of the lease timeout if it may run Consul 1.8", () => {
+  test("keeps getting heartbeats", () => {
     const a = leader({ supportsPreVote: () => false });
     a.transfer("b");
-    expect(a.at(249).read("round")).toEqual(["sends c Heartbeat term=2 read=2"]);
-    expect(a.at(250).read("round")).toEqual([
+    expect(a.read("round")).toEqual([
       "sends b Heartbeat term=2 read=2",
       "sends c Heartbeat term=2 read=2",
     ]);
@@ -130,7 +129,7 @@ describe("TimeoutNow", () => {
 
   test.each<[who: string, server: () => ScriptedServer, sender: string]>([
     ["a leader", () => leader(), "a"],
-    ["a server without a leader", () => leaderless({ supportsPreVote: () => false }), ""],
+    ["a server without a leader", () => leaderless(), "b"],
     ["a nonvoter", () => follower({ voters: ["b", "c"], nonvoters: ["a"] }), "b"],
   ])("is ignored by %s", (_, server, sender) => {
     expect(server().receive(timeoutNow(2, sender))).toEqual(["replies received"]);

@@ -25,7 +25,6 @@ test("a failure to store a snapshot closes the connection", async () => {
     const serving = serveConnection(stream, {
       clock,
       id: "b",
-      idAt: () => "a",
       onError: () => {},
       handle: async (_request, body) => {
         for await (const _bytes of body ?? []) throw new Error("no space left on device");
@@ -55,7 +54,6 @@ test("a sender that stops in the middle of a snapshot is disconnected", async ()
     serveConnection(stream, {
       clock,
       id: "b",
-      idAt: () => "a",
       onError: () => {},
       handle: async (_request, body) => {
         try {
@@ -106,7 +104,6 @@ async function startBuffered({ isIdentified = true, answer = new Promise<never>(
     serveConnection(stream, {
       clock,
       id: "b",
-      idAt: () => "a",
       isIdentified: () => isIdentified,
       onBuffered: (bytes) => (seen.bufferedBytes += bytes),
       onError: () => {},
@@ -184,7 +181,6 @@ test.each([
       serveConnection(stream, {
         clock,
         id: "b",
-        idAt: () => "a",
         onError: () => {},
         handle: async (_request, body) => {
           for await (const _bytes of body ?? []);
@@ -218,7 +214,6 @@ test.each([
     serveConnection(stream, {
       clock,
       id: "b",
-      idAt: () => "a",
       onError: () => {},
       async handle({ kind }, body) {
         let bytes = 0;

@@ -28,7 +28,6 @@ interface ServeOptions {
   /** The ID of this server, which each response contains. */
   readonly id: ServerId;
   readonly handle: Handler;
-  readonly idAt: (address: string) => ServerId | undefined;
   /**
    * Whether the sender's host has identified itself as a server. Others can only send small
    * messages.
@@ -98,12 +97,12 @@ async function handleRequest(
   part: RaftRequest,
   sizeBytes: number,
   responses: ResponseWriter,
-  { clock, handle, idAt, waitForStart }: ServeOptions,
+  { clock, handle, waitForStart }: ServeOptions,
 ): Promise<SnapshotBody | undefined> {
   await responses.waitForCapacity();
   const started = waitForStart?.();
   if (started !== undefined) await started;
-  const request = fromWireRequest(part, idAt);
+  const request = fromWireRequest(part);
   const incoming =
     part.kind === "installSnapshot" ? new SnapshotBody(clock, () => stream.destroy()) : undefined;
   const response = handle(request, incoming).finally(() => incoming?.discard());

@@ -1,4 +1,4 @@
-/** Senders that do not identify themselves, as TimeoutNow before raft 1.3; replaced connections. */
+/** Senders that do not identify themselves, and replaced connections. */
 import { Duplex } from "node:stream";
 import { describe, expect, test } from "vitest";
 import { noLogger } from "../../platform/index.ts";
@@ -15,39 +15,35 @@ const VOTE: RaftRequest = {
   body: { ...NOBODY, Term: 9, LastLogIndex: 9, LastLogTerm: 9 },
 };
 
-test.each<[what: string, request: RaftRequest, from: string, isHandled: boolean]>([
-  ["TimeoutNow from the address of a server is handled", TIMEOUT_NOW, "10.0.0.2", true],
-  ["TimeoutNow from another address is refused", TIMEOUT_NOW, "10.0.0.9", false],
-  ["a vote from the address of a server is refused", VOTE, "10.0.0.2", false],
-])("without a sender, %s", async (_, request, from, isHandled) => {
-  const { clock, scheduler, network } = simPlatform({ seed: 1 });
-  const handled: string[] = [];
-  using transport = new StreamTransport({
-    clock,
-    scheduler,
-    logger: noLogger,
-    self: { id: "a", address: "10.0.0.1:8300" },
-    dial: () => Promise.reject(new Error("not used")),
-    idAt: () => undefined,
-    isKnown: (id) => id === "b",
-    hasAddress: (_, host) => host === "10.0.0.2",
-    shortTimeoutMs: 1000,
-  });
-  transport.serve(async ({ kind }) => {
-    handled.push(kind);
-    return { kind: "timeoutNow" };
-  });
-  const address = { host: "10.0.0.1", port: 8300 };
-  await using _listener = await network.listen(address, (stream, peer) => {
-    transport.accept(stream, { from: peer.host });
-  });
-  const { signal } = new AbortController();
-  const stream = await clock.until(network.at(from).connect(address, { signal }));
-  stream.on("error", () => {}).write(encodeRaftRequest(request));
-  await clock.run(100);
-  expect(handled).toEqual(isHandled ? ["timeoutNow"] : []);
-  stream.destroy();
-});
+test.each([TIMEOUT_NOW, VOTE])(
+  "refuses $kind without a sender, even from a server's address",
+  async (request) => {
+    const { clock, scheduler, network } = simPlatform({ seed: 1 });
+    const handled: string[] = [];
+    using transport = new StreamTransport({
+      clock,
+      scheduler,
+      logger: noLogger,
+      self: { id: "a", address: "10.0.0.1:8300" },
+      dial: () => Promise.reject(new Error("not used")),
+      shortTimeoutMs: 1000,
+    });
+    transport.serve(async ({ kind }) => {
+      handled.push(kind);
+      return { kind: "timeoutNow" };
+    });
+    const address = { host: "10.0.0.1", port: 8300 };
+    await using _listener = await network.listen(address, (stream, peer) => {
+      transport.accept(stream, { from: peer.host });
+    });
+    const { signal } = new AbortController();
+    const stream = await clock.until(network.at("10.0.0.2").connect(address, { signal }));
+    stream.on("error", () => {}).write(encodeRaftRequest(request));
+    await clock.run(100);
+    expect(handled).toEqual([]);
+    stream.destroy();
+  },
+);
 
 /**
  * Sends a thousand votes in one chunk, each of which takes a millisecond. Returns the numbers that
@@ -63,7 +59,6 @@ async function floodWithVotes({ isKnown }: { readonly isKnown: boolean }) {
     logger: noLogger,
     self: { id: "a", address: "10.0.0.1:8300" },
     dial: () => Promise.reject(new Error("not used")),
-    idAt: () => undefined,
     isKnown: () => {
       if (++count === 1) clock.after(0, () => (countAtOnce = count));
       scheduler.spend(1);
@@ -105,7 +100,6 @@ test("replaces connections without losing a request", async () => {
       logger: noLogger,
       self: { id: "a", address: "10.0.0.2:8300" },
       dial,
-      idAt: () => "a",
       shortTimeoutMs: 1000,
     });
   using receiver = start(() => Promise.reject(new Error("not used")));
@@ -148,7 +142,6 @@ test.each([
       logger: noLogger,
       self,
       dial: (_, signal) => network.connect(local, { signal }),
-      idAt: () => "a",
       shortTimeoutMs: 1000,
     });
   using receiver = start({ id, address: "10.0.0.1:8300" });
@@ -183,7 +176,6 @@ test("marks each request whose sender has another address, also after a genuine 
     logger: noLogger,
     self: { id: "a", address: "10.0.0.1:8300" },
     dial: () => Promise.reject(new Error("not used")),
-    idAt: () => undefined,
     hasAddress: (id) => id === "b",
     isInCluster: (id) => id === "d",
     shortTimeoutMs: 1000,
@@ -224,7 +216,6 @@ describe("with a peer that never responds", () => {
         dialed.push(address);
         return silentStream();
       },
-      idAt: () => undefined,
       shortTimeoutMs: 1000,
     });
     return { clock, dialed, transport };

@@ -40,17 +40,10 @@ export interface TransportOptions {
   readonly self: Peer;
   /** Connects to the RPC port of a server, without sending anything. */
   readonly dial: (to: Peer, signal: AbortSignal) => Promise<Duplex>;
-  /**
-   * Returns the server at an address: peers before raft 1.3 identify themselves only by address.
-   */
-  readonly idAt: (address: string) => ServerId | undefined;
   /** Whether to accept requests of a server. By default, those of all servers are accepted. */
   readonly isKnown?: (id: ServerId) => boolean;
-  /**
-   * Whether a server has this IP address; any server if the ID is undefined. By default, all
-   * requests are trusted.
-   */
-  readonly hasAddress?: (id: ServerId | undefined, host: string) => boolean;
+  /** Whether a server has this IP address. By default, all requests are trusted. */
+  readonly hasAddress?: (id: ServerId, host: string) => boolean;
   /**
    * Whether a server that `hasAddress` does not accept belongs to this cluster all the same, and
    * has this IP address. Such a server can prove that a restore has failed. By default, none does.
@@ -143,7 +136,6 @@ export class StreamTransport implements Transport, Disposable {
       clock,
       scheduler,
       logger,
-      idAt,
       isKnown = () => true,
       hasAddress = () => true,
       isInCluster = () => false,
@@ -165,20 +157,16 @@ export class StreamTransport implements Transport, Disposable {
     const handle: Handler = async (request, body) => {
       if (this.#handler === undefined) throw new RollcallError("net/dial", "raft is not running");
       const sender = senderOf(request);
-      const isAccepted =
-        sender === undefined
-          ? request.kind === "timeoutNow" && hasAddress(undefined, from)
-          : isKnown(sender);
-      if (!isAccepted) {
-        const text = `${sender ?? "the sender"} is neither in the Raft configuration nor a server in the gossip pool`;
+      if (!isKnown(sender)) {
+        const text = `${sender} is neither in the Raft configuration nor a server in the gossip pool`;
         throw new RollcallError("wire/malformed", text);
       }
 
       onRequest?.();
-      if (sender !== undefined) this.#identify(from);
-      if (sender !== undefined && sender === verified) return this.#handler(request, body);
+      this.#identify(from);
+      if (sender === verified) return this.#handler(request, body);
       if (!hasAddress(sender, from)) {
-        const isFromCluster = sender !== undefined && isInCluster(sender, from);
+        const isFromCluster = isInCluster(sender, from);
         return this.#handler({ ...request, isForeign: true, isFromCluster }, body);
       }
       verified = sender;
@@ -189,7 +177,6 @@ export class StreamTransport implements Transport, Disposable {
       clock,
       id: this.#options.self.id,
       handle,
-      idAt,
       isIdentified: () => this.#identifiedHosts.has(from),
       // Until the host is verified as a server, its requests wait for the scheduler. Otherwise many
       // small requests from any host could block the event loop.

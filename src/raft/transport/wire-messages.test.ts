@@ -52,7 +52,7 @@ test.each<[what: string, request: Request]>([
   ["a snapshot", installSnapshot({ sizeBytes: 5 })],
   ["TimeoutNow", { kind: "timeoutNow", term: 2, leader: "b" }],
 ])("a request with %s arrives with all its fields", (_, request) => {
-  expect(fromWireRequest(wireOf(request), () => undefined)).toStrictEqual(request);
+  expect(fromWireRequest(wireOf(request))).toStrictEqual(request);
 });
 
 test("an entry of an unknown type is malformed", () => {
@@ -60,10 +60,10 @@ test("an entry of an unknown type is malformed", () => {
   const Entries = [{ Index: 4, Term: 2, Type: 9, Data: null, Extensions: null }];
   const unknown =
     request.kind === "appendEntries" ? { ...request, body: { ...request.body, Entries } } : request;
-  expect(() => fromWireRequest(unknown, () => undefined)).toThrow("unknown log entry type 9");
+  expect(() => fromWireRequest(unknown)).toThrow("unknown log entry type 9");
 });
 
-test("a response without an ID, as from Rollcall 1.3 or Consul 1.8, counts for the asked server", () => {
+test("a response without an ID, as hashicorp/raft sends for a snapshot, counts for the asked server", () => {
   expect(fromWireResponse(toWireResponse(APPEND, NO_DATA), ASKED)).toStrictEqual(APPEND);
 });
 

@@ -1,12 +1,7 @@
 /** Conversion of messages to and from the format of hashicorp/raft. */
 import { RollcallError, unreachable } from "../../errors/index.ts";
 import type { Peer } from "../api.ts";
-import {
-  decodeConfiguration,
-  encodeConfiguration,
-  votersOf,
-  type ServerId,
-} from "../core/configuration.ts";
+import { decodeConfiguration, encodeConfiguration, votersOf } from "../core/configuration.ts";
 import { NO_DATA, type Entry } from "../core/entry.ts";
 import { isHeartbeat, type Request, type Response } from "../core/messages.ts";
 import {
@@ -30,7 +25,7 @@ const HEADER = { ProtocolVersion: RAFT_PROTOCOL_VERSION } as const;
 /**
  * Converts a request of the core into the format of hashicorp/raft.
  *
- * @param self the sender; peers before raft 1.3 identify it by address
+ * @param self the sender
  */
 export function toWireRequest(request: Request, self: Peer): RaftRequest {
   const address = Buffer.from(self.address);
@@ -93,25 +88,20 @@ export function toWireRequest(request: Request, self: Peer): RaftRequest {
 /**
  * Converts a request in the format of hashicorp/raft into that of the core.
  *
- * @param idAt returns the server at an address, if known; otherwise the address is used as ID
  * @throws {RollcallError} `wire/malformed`
  */
-export function fromWireRequest(
-  { kind, body }: RaftRequest,
-  idAt: (address: string) => ServerId | undefined,
-): Request {
-  const idOf = (id: Uint8Array, address: Uint8Array): ServerId => {
-    if (id.byteLength > 0) return Buffer.from(id).toString();
-    const text = Buffer.from(address).toString();
-    return idAt(text) ?? text;
-  };
+export function fromWireRequest({ kind, body }: RaftRequest): Request {
+  const sender = Buffer.from(body.ID).toString();
+  if (sender === "") {
+    throw new RollcallError("wire/malformed", "the request doesn't have its sender's ID");
+  }
 
   switch (kind) {
     case "appendEntries":
       return {
         kind,
         term: body.Term,
-        leader: idOf(body.ID, body.Leader),
+        leader: sender,
         previousIndex: body.PrevLogEntry,
         previousTerm: body.PrevLogTerm,
         entries: (body.Entries ?? []).map(fromWireEntry),
@@ -122,7 +112,7 @@ export function fromWireRequest(
       return {
         kind,
         term: body.Term,
-        candidate: idOf(body.ID, body.Candidate),
+        candidate: sender,
         lastIndex: body.LastLogIndex,
         lastTerm: body.LastLogTerm,
         reason: body.LeadershipTransfer ? "transfer" : "timeout",
@@ -131,7 +121,7 @@ export function fromWireRequest(
       return {
         kind: "preVote",
         term: body.Term,
-        candidate: idOf(body.ID, body.Addr),
+        candidate: sender,
         lastIndex: body.LastLogIndex,
         lastTerm: body.LastLogTerm,
         reason: "timeout",
@@ -140,7 +130,7 @@ export function fromWireRequest(
       return {
         kind,
         term: body.Term,
-        leader: idOf(body.ID, body.Leader),
+        leader: sender,
         lastIndex: body.LastLogIndex,
         lastTerm: body.LastLogTerm,
         configuration: decodeConfiguration(body.Configuration, CONFIGURATION_ELEMENTS_MAX),
@@ -148,7 +138,7 @@ export function fromWireRequest(
         sizeBytes: body.Size,
       };
     case "timeoutNow":
-      return { kind, term: body.Term, leader: idOf(body.ID, body.Addr) };
+      return { kind, term: body.Term, leader: sender };
     default:
       return unreachable(kind);
   }
@@ -243,6 +233,7 @@ export function fromWireResponse({ kind, error, body }: RaftResponse, asked: Pee
 /**
  * Refuses the response of a new server at the address of an earlier one. The new server knows
  * neither the term nor the entries of its predecessor, so it must not vote or acknowledge for it.
+ * hashicorp/raft responds to InstallSnapshot without an ID.
  */
 function requireResponder(responder: Uint8Array, { id, address }: Peer): void {
   const actual = Buffer.from(responder).toString();

@@ -1,5 +1,5 @@
 /**
- * Messages between servers, as in hashicorp/raft 1.1 (net_transport.go and commands.go).
+ * Messages between servers, as in hashicorp/raft 1.5 (net_transport.go and commands.go).
  *
  *     request    u8 type │ map │ for installSnapshot: Size raw bytes
  *     response   text error, "" = none │ map, or nil
@@ -40,7 +40,7 @@ const RAFT_COMMANDS = [
 ] as const;
 export type RaftCommand = (typeof RAFT_COMMANDS)[number];
 
-/** The Raft protocol version of Consul 1.8. */
+/** The only Raft protocol version that Consul 1.16 supports. */
 export const RAFT_PROTOCOL_VERSION = 3;
 
 /**
@@ -49,7 +49,7 @@ export const RAFT_PROTOCOL_VERSION = 3;
  */
 const HEADER = { ProtocolVersion: int64 } as const;
 
-/** ID and "ip:port" of the sender: read since raft 1.3, ignored before. Omitted if empty. */
+/** ID and "ip:port" of the sender. Omitted if empty. */
 const SENDER = { ID: omitEmpty(bytes), Addr: omitEmpty(bytes) } as const;
 
 /** The schema of each request. `Leader` and `Candidate` are the bytes of the sender's "ip:port". */
@@ -114,7 +114,7 @@ const REQUESTS = {
   }),
 } as const;
 
-/** The ID of the server that responds. It is omitted if it is empty, as before raft 1.3. */
+/** The ID of the server that responds. It is omitted if it is empty. */
 const RESPONDER = { ...HEADER, ID: omitEmpty(bytes) } as const;
 
 const RESPONSES = {

@@ -173,10 +173,8 @@ function createTransport(
       self,
       shortTimeoutMs: 1000 * config.raft.multiplier,
       dial: (to, signal) => tls.connect(to.address, config.datacenter, signal),
-      idAt: (address) =>
-        lookup.byAddress(address)?.id ?? members().find((member) => member.address === address)?.id,
       // Any host can join an open gossip pool as a new server.
-      hasAddress: (id, host) => lookup.hasAddress(id, host) && (id === undefined || isMember(id)),
+      hasAddress: (id, host) => lookup.hasAddress(id, host) && isMember(id),
       isInCluster: (id, host) => lookup.hasAddress(id, host) && lookup.shareClusterId(id, self.id),
       isKnown: (id) => (lookup.isKnown(id) && !leadsAlone()) || isMember(id),
     }),

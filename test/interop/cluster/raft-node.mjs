@@ -90,7 +90,6 @@ const transport = new StreamTransport({
   logger: noLogger,
   self,
   shortTimeoutMs: 250,
-  idAt: () => undefined,
   dial: (to, signal) => network.connect(addressOf(to.address), { signal }),
 });
 await network.listen(addressOf(self.address), (stream) => {

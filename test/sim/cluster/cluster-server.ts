@@ -234,7 +234,6 @@ export class SimServer {
         logger,
         self: this.peer,
         shortTimeoutMs: timings.heartbeatTimeoutMs,
-        idAt: () => undefined,
         dial,
       }),
     );

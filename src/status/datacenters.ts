@@ -58,7 +58,7 @@ export function aclReplicationVerdict(
   // Consul rounds both times to seconds, and waits longer than a second after an error. So equal
   // times do not show a recovery.
   if (errorMs > 0 && (errorMs >= successMs || lacksTokens)) {
-    // Consul 1.8 does not report the message.
+    // A datacenter with older servers reports no message.
     const reason = status.LastErrorMessage || "see its leader's log";
     const last =
       successMs > 0 && !lacksTokens

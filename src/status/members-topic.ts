@@ -1,5 +1,5 @@
 /** The topic `Members` of `rollcall status`: failed agents, their faults, and failing nodes. */
-import type { CatalogSummary } from "@rollcall/client";
+import type { CatalogSummary, Member } from "@rollcall/client";
 import type { Facts } from "./facts.ts";
 import {
   gone,
@@ -23,6 +23,8 @@ import { isMaintenanceCheck, reasonOf } from "./status.ts";
 
 const [ALIVE, FAILED] = [1, 4];
 const NAMED_NODES_MAX = 3;
+/** Matches the `build` tag of a Consul before 1.16, such as `1.15.2:5e08e229`. */
+const OLD_BUILD = /^(?:0|1\.(?:\d|1[0-5]))\./;
 const HIDDEN = "The token cannot see all members: it needs node:read for all nodes";
 export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services" | "denied">, string> = {
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
@@ -64,13 +66,30 @@ function outcomeOfCheck({ value, isPartial }: Facts["catalog"], name: string): O
   return status === "passing" ? resolved(`${name} is passing its checks`) : UNKNOWN;
 }
 
+/** Returns an end of the summary, such as ", 2 in maintenance (a, b)", or "" without names. */
+function noteOf(state: string, names: readonly string[]): string {
+  if (names.length === 0) return "";
+  const rest = names.length > NAMED_NODES_MAX ? ", …" : "";
+  return `, ${names.length} ${state} (${names.slice(0, NAMED_NODES_MAX).join(", ")}${rest})`;
+}
+
 /** Returns the end of the summary for the nodes in maintenance, which are easy to forget. */
 function maintenanceNote({ value }: Facts["catalog"]): string {
   const nodes = (value?.Nodes ?? []).filter(({ Status }) => Status === "maintenance");
-  if (nodes.length === 0) return "";
-  const names = nodes.slice(0, NAMED_NODES_MAX).map(({ Node }) => Node);
-  const rest = nodes.length > NAMED_NODES_MAX ? ", …" : "";
-  return `, ${nodes.length} in maintenance (${names.join(", ")}${rest})`;
+  const names = nodes.map(({ Node }) => Node);
+  return noteOf("in maintenance", names);
+}
+
+/**
+ * Returns the end of the summary for the live client agents that are older than Consul 1.16. They
+ * are no problem, because the servers still serve them.
+ */
+function oldClientsNote(members: readonly Member[]): string {
+  const old = members.filter(
+    ({ Status, Tags }) =>
+      Status === ALIVE && Tags?.["role"] === "node" && OLD_BUILD.test(Tags["build"] ?? ""),
+  );
+  return noteOf("older than Consul 1.16", old.map(({ Name }) => Name).toSorted());
 }
 
 export function judgeMembers({ members, catalog }: Facts): Findings {
@@ -92,8 +111,9 @@ export function judgeMembers({ members, catalog }: Facts): Findings {
   const failed = members.value.filter(({ Status }) => Status === FAILED);
   const aliveCount = members.value.filter(({ Status }) => Status === ALIVE).length;
   const runbook = "docs/runbooks/servers.md#a-client-agent-has-failed";
+  const notes = maintenanceNote(catalog) + oldClientsNote(members.value);
   return {
-    Summary: `${aliveCount} alive, ${failed.length} failed${maintenanceNote(catalog)}`,
+    Summary: `${aliveCount} alive, ${failed.length} failed${notes}`,
     Problems: [
       ...(members.isPartial ? [unknown("members:hidden", HIDDEN, ["node:read"])] : []),
       ...reported,

@@ -29,6 +29,7 @@ import {
   FIELDS,
   FLAGS,
   KEYS,
+  OLDEST,
   type Versions,
 } from "./consul-features.ts";
 import { markdownTable } from "./markdown-table.ts";
@@ -65,7 +66,7 @@ function differences(): string {
 }
 
 const KEYS_NOTE =
-  "This table lists the keys that Consul added after 1.8, and the older keys that Rollcall does not support. All other Consul 1.8 keys are supported and described in [Configuration keys](../reference/configuration.md).";
+  "This table lists the keys that Consul added after 1.16, and the older keys that Rollcall does not support. All other Consul 1.16 keys are supported and described in [Configuration keys](../reference/configuration.md).";
 
 const ENTRIES_NOTE =
   "The servers reject writes with an unsupported kind or field. Entries already written by Consul are kept and remain readable. " +
@@ -179,16 +180,17 @@ async function flagFaults(): Promise<FaultOf> {
 }
 
 /**
- * Returns the later keys of the community edition, and those of Consul 1.8 that have no effect in
+ * Returns the later keys of the community edition, and those of Consul 1.16 that have no effect in
  * Rollcall.
  */
 function keyVersions(): Versions {
-  const later = Object.values(KEYS).flat();
+  const listed = Object.values(KEYS).flat();
   const older = OWN_KEYS.filter(({ effect }) => effect.kind !== "enterprise")
     .filter((row) => faultOfRow(row) !== undefined)
     .map(({ key }) => key)
-    .filter((key) => !later.some((name) => key === name || key.startsWith(`${name}.`)));
-  return { "1.8": older, ...KEYS };
+    .filter((key) => !listed.some((name) => key === name || key.startsWith(`${name}.`)));
+  const faulty = (KEYS[OLDEST] ?? []).filter((name) => keyFault(name) !== undefined);
+  return { ...KEYS, [OLDEST]: [...older, ...faulty] };
 }
 
 function keyFault(name: string): string | undefined {

@@ -19,7 +19,7 @@ import { anyMap, listOf, mapOf, struct, type Shape, type StructShape } from "./d
 import { parseDurationSetting } from "./durations.ts";
 import { plainMap, type Plain, type PlainMap } from "../encoding/hcl/index.ts";
 
-/** The aliases are the names of the HTTP API that Consul 1.8 accepts in files. */
+/** The aliases are the names of the HTTP API that Consul also accepts in files. */
 export const checkShape: StructShape = struct(
   {
     id: "string",

@@ -10,7 +10,7 @@ import { AddressSettings, type TemplateExpander } from "./address-settings.ts";
 import { deriveAddresses, type AddressFields } from "./addresses.ts";
 import { combineErrors } from "./decode.ts";
 import { deriveAcl } from "./derive-acl.ts";
-import { defaultGrpcPorts, deriveTls, wantsGrpcTls } from "./derive-tls.ts";
+import { defaultGrpcPorts, deriveTls, overruledKeyWarnings, wantsGrpcTls } from "./derive-tls.ts";
 import { deriveAutoConfig } from "./derive-auto-config.ts";
 import { deriveAudit } from "./derive-audit.ts";
 import { deriveNotify } from "./derive-notify.ts";
@@ -163,6 +163,7 @@ function putTlsAndGrpcPorts(
       "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. It is necessary to turn it off during a migration to TLS, but it should definitely be turned on afterwards.",
     );
   }
+  warnings.push(...overruledKeyWarnings(tls, settings));
   putFields(copied, "tls", tls);
 
   const isTlsWanted = wantsGrpcTls(tls, settings);

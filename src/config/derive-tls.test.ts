@@ -54,7 +54,7 @@ function hclOf(key: string): string {
   return blocks.reduce((inner, block) => `${block} { ${inner} }`, `${name} = "${key}"`);
 }
 
-// Consul 1.8 combines its keys with OR. In the `tls` block, the narrower key counts.
+// The flat keys are combined with OR. In the `tls` block, the narrower key counts.
 test.each([
   ["verify_incoming = true", true, true],
   ["verify_incoming_rpc = true", true, false],
@@ -116,3 +116,20 @@ test.each(["defaults", "internal_rpc", "https"])(
     );
   },
 );
+
+test.for<[hcl: string, overruled: string[]]>([
+  ["verify_incoming = true verify_incoming_https = false", ["verify_incoming_https"]],
+  [
+    "tls { defaults { verify_incoming = true } } verify_incoming_rpc = false",
+    ["verify_incoming_rpc"],
+  ],
+  ["verify_incoming = true", []],
+  ["verify_incoming_rpc = true verify_incoming_https = false", []],
+  ["verify_incoming = true tls { https { verify_incoming = false } }", []],
+])("%s: warns that these keys have no effect: %j", async ([hcl, overruled]) => {
+  const argv = ["-dev", "-node=n1", `-hcl=${hcl}`];
+  const { warnings } = await loadConfig({ argv, platform: await platformWithFiles({}) });
+  expect(warnings.flatMap((text) => /^\w+(?= = false has no effect)/.exec(text) ?? [])).toEqual(
+    overruled,
+  );
+});

@@ -1,7 +1,7 @@
 /**
- * Derives the TLS settings of each kind of connection, from the keys of Consul 1.8 and from the
- * `tls` block of later releases. In that block, a key for one kind of connection overrides
- * `tls.defaults`, and both override the older keys.
+ * Derives the TLS settings of each kind of connection, from the `tls` block and from the flat keys,
+ * which are deprecated in Consul. In that block, a key for one kind of connection overrides
+ * `tls.defaults`, and both override the flat keys.
  */
 import type { TlsConfig, TlsSettings } from "./runtime-config.ts";
 import type { Settings } from "./settings.ts";
@@ -107,7 +107,7 @@ function ecdhCurvesOf(settings: Settings, block: Block): readonly string[] {
     .map((name) => name.replace(/^(?:Curve)?P(?=\d)/, "P-"));
 }
 
-/** Returns the narrowest key that is set, or else the key of Consul 1.8. */
+/** Returns the narrowest key that is set, or else the flat key. */
 const keyOf = (settings: Settings, block: Block, name: string): string =>
   [`tls.${block}.${name}`, `tls.defaults.${name}`].find((key) => settings.has(key)) ?? name;
 
@@ -116,10 +116,30 @@ const flag = (settings: Settings, block: Block, name: string): boolean =>
 
 function verifiesIncoming(settings: Settings, block: Block): boolean {
   const key = keyOf(settings, block, "verify_incoming");
-  // The keys of Consul 1.8 never applied to the gRPC port.
+  // The flat keys do not turn on the verification for the gRPC port.
   if (block === "grpc") return key.startsWith("tls.") && settings.flag(key);
   if (key.startsWith(`tls.${block}.`)) return settings.flag(key);
-  // Consul 1.8's keys for a single port can turn the verification on, but not off.
+  // The flat keys for a single port can turn the verification on, but not off.
   const narrower = block === "https" ? "verify_incoming_https" : "verify_incoming_rpc";
   return settings.flag(narrower) || settings.flag(key);
 }
+
+/**
+ * Returns a warning for each flat key that is false, but doesn't override `verify_incoming`. In
+ * Consul it does. Following Consul would open a port of an existing agent to anyone.
+ */
+export const overruledKeyWarnings = (
+  tls: Pick<TlsConfig, "rpc" | "https">,
+  settings: Settings,
+): string[] =>
+  (
+    [
+      ["rpc", "internal_rpc"],
+      ["https", "https"],
+    ] as const
+  ).flatMap(([port, block]) => {
+    const [flat, current] = [`verify_incoming_${port}`, `tls.${block}.verify_incoming`];
+    const isOff = settings.has(flat) && !settings.flag(flat) && !settings.has(current);
+    if (!isOff || !tls[port].verifyIncoming) return [];
+    return `${flat} = false has no effect, so this port still requires client certificates. To turn that off, set ${current} = false`;
+  });

@@ -64,8 +64,8 @@ export class StoredResponse {
 }
 
 /**
- * Omits `PreferServerCipherSuites` from the JSON if it is false. Consul 1.8 and 1.16 have different
- * names for this field, and neither starts with a name that it does not know.
+ * Omits `PreferServerCipherSuites` from the JSON if it is false. Consul has deprecated and renamed
+ * this field, and does not start with a name that it does not know.
  */
 const withoutRenamed = (name: string, value: unknown): unknown =>
   name === "PreferServerCipherSuites" && value === false ? undefined : value;

@@ -89,9 +89,13 @@ test("moves a single server in place", async () => {
   ]);
 });
 
-test("explains the way back to Consul 1.8", async () => {
-  const { Steps } = await reportOf({ tags: { "*": { build: "1.8.7:" } } });
-  expect(Steps.join()).toContain("you can't roll back to Consul 1.8");
+test("tells the way forward from an older Consul", async () => {
+  const { Ready, Findings } = await reportOf({ tags: { "*": { build: "1.8.7:" } } });
+  const blockers = Findings.filter(({ Severity }) => Severity === "blocker");
+  expect([Ready, ...blockers.map(({ Text }) => Text)]).toEqual([
+    false,
+    expect.stringMatching(/Upgrade them to Consul 1\.16 first.*migrate to Rollcall 3\.0\.0/),
+  ]);
 });
 
 test("accepts added access only for the named finding", async () => {
@@ -164,8 +168,8 @@ describe("a snapshot file", () => {
   });
 
   test.each([
-    ["1.8.7", /Consul 1.16 HTTP API[^]*Once the last Consul 1.8 server/],
-    ["1.22.0", /Only Consul 1.8 and 1.16 have been tested/],
+    ["1.8.7", /Blocks the migration:[^]*\[old-servers\]/],
+    ["1.22.0", /Only Consul 1.16 has been tested/],
   ])("tells that a server runs Consul %s", async (version, advice) => {
     const server = record(0, {
       Node: "s4",

@@ -82,6 +82,16 @@ export function versionsBetween(
     .map((version) => `Consul ${version}`);
 }
 
+/** Returns the versions before Consul 1.16 that the servers or the client agents run. */
+export function olderVersions({ cluster, snapshot }: Facts, kind: "servers" | "clients"): string[] {
+  const ofAgents = cluster?.agents.flatMap(({ isRollcall, isServer, version }) =>
+    !isRollcall && isServer === (kind === "servers") ? version : [],
+  );
+  return (ofAgents ?? (kind === "servers" ? [...snapshot.serverVersions] : []))
+    .filter((one) => !isAtLeast(one, "1.16.0"))
+    .map((version) => `Consul ${version}`);
+}
+
 /** Applies `find` only while an agent runs this version of Consul, or a later one. */
 export const since =
   (version: string, find: Find): Find =>
@@ -127,13 +137,3 @@ export const expectedServers = ({ servers }: Cluster): number =>
 
 export const isSingleServer = (cluster: Cluster): boolean =>
   votingServers(cluster).length === 1 && expectedServers(cluster) === 1;
-
-/** Whether a server runs Consul 1.8. */
-export function runsConsul18({ cluster, snapshot }: Facts): boolean {
-  const ofServers = cluster?.agents
-    .filter(({ isServer }) => isServer)
-    .map(({ version }) => version);
-  return (ofServers ?? [...snapshot.serverVersions]).some(
-    (version) => !isAtLeast(version, "1.9.0"),
-  );
-}

@@ -1,6 +1,6 @@
 /**
- * Reads the agents of a datacenter and the state of its servers, with requests that Consul 1.8 to
- * 2.1 and Rollcall answer.
+ * Reads the agents of a datacenter and the state of its servers, with requests that both Consul and
+ * Rollcall answer.
  */
 import { reasonOf, refused, type RollcallError } from "../../errors/index.ts";
 import {

@@ -1,6 +1,6 @@
 /** The result of `migrate check`: progress, findings, and the remaining steps. Pure. */
 import { formatTable } from "../output/table.ts";
-import { isSingleServer, runsConsul18, type Facts } from "./facts.ts";
+import { isSingleServer, type Facts } from "./facts.ts";
 import { runDetectors, type Finding, type Severity, type Unchecked } from "./findings.ts";
 import type { Cluster, ClusterAgent } from "./read-cluster.ts";
 
@@ -82,10 +82,6 @@ function stepsOf(facts: Facts): readonly string[] {
     [
       config === undefined && !hasStarted,
       'Check the configuration of each kind of agent: "rollcall migrate check /etc/consul.d".',
-    ],
-    [
-      runsConsul18(facts) && hasServers,
-      "Test your applications with Rollcall before you replace the last server. After that, you can't roll back to Consul 1.8.",
     ],
     [!hasStarted || (isSingle && hasServers), 'Save a backup: "consul snapshot save before.snap".'],
     [

@@ -103,7 +103,7 @@ export async function reportOf(changes: Changes): Promise<Report> {
 export const summaryOf = ({ Findings }: Report): string[] =>
   Findings.map(({ Severity, ID, Subjects }) => `${Severity} ${ID}: ${Subjects.join("; ")}`);
 
-export const ROLLCALL = { rollcall: "1.2.0" };
+export const ROLLCALL = { rollcall: "3.0.0" };
 
 export const config = (hcl: string): Changes => ({
   args: ["/etc/a.hcl"],

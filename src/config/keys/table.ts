@@ -1,7 +1,7 @@
 /**
  * The table of configuration keys. Each key has one row, in the file of its subject; key-row.ts
- * describes the rows. The table has the keys of Consul 1.8.7, of 1.16.4, and some of later
- * releases. All others are errors.
+ * describes the rows. The table has the keys of Consul 1.16.4, including the deprecated ones, and
+ * some of later releases. All others are errors.
  */
 import { struct, type Shape, type StructShape } from "../decode.ts";
 import { ACL_KEYS } from "./acl.ts";

@@ -8,8 +8,8 @@
  *     +---------+---------+------------------+----------------------
  *
  * Encryption authenticates the label too: it is the additional data of an encrypted packet. For an
- * encrypted stream, the additional data is the stream's header and the label. Consul 1.8 and Serf
- * 0.9 have no labels, and treat the first byte as an unknown message type.
+ * encrypted stream, the additional data is the stream's header and the label. A member without
+ * support for labels treats the first byte as an unknown message type.
  */
 import { malformed, TruncatedError } from "../../encoding/msgpack/index.ts";
 

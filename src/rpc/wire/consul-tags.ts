@@ -48,7 +48,7 @@ export interface ServerTags extends AgentTags {
   readonly Bootstrap: boolean;
   /** The server's `bootstrap_expect`, or 0 if it was not given. */
   readonly Expect: number;
-  /** Whether the server is a read replica. Consul 1.8 knows only the tag `nonvoter` for this. */
+  /** Whether the server is a read replica. Its `nonvoter` tag is deprecated in Consul. */
   readonly NonVoter: boolean;
   /** Whether clients must use TLS on its RPC port. */
   readonly UseTLS: boolean;

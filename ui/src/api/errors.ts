@@ -11,6 +11,6 @@ export const reasonOf = (error: unknown): ErrorReason | undefined =>
 export const isForbidden = (error: unknown): boolean =>
   error instanceof ApiError && error.status === 403 && error.reason !== "token-unresolved";
 
-/** Whether a token or another ACL record does not exist. Consul 1.8 does not tell them apart. */
+/** Whether a token or another ACL record does not exist. */
 export const isAclNotFound = (error: unknown): boolean =>
   reasonOf(error) === "token-unknown" || reasonOf(error) === "acl-record-missing";

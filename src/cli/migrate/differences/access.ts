@@ -94,7 +94,7 @@ export const ACCESS_CONTROL: Rows = {
     subject: "You delete the token whose secret is in `acl.tokens.initial_management`",
     consul: "The next leader recreates the token",
     rollcall:
-      "The token stays deleted unless a server runs Consul 1.8. If you configure a new secret, the leader creates a token for it",
+      "The token stays deleted. If you configure a new secret, the leader creates a token for it",
     reason: "You must be able to revoke a leaked secret for good",
     noDetector: BY_LATER_WRITES,
   },
@@ -313,6 +313,14 @@ export const TLS: Rows = {
       "Whether these certificates work depends on your other agents' settings, as with Consul.",
       certificateFaults(true),
     ],
+  },
+  "flat-verify-incoming": {
+    subject:
+      "`verify_incoming_https` or `verify_incoming_rpc` is false, but `verify_incoming` is true",
+    consul: "That port doesn't require client certificates",
+    rollcall: "The port requires them, unless its own section of the `tls` block turns them off",
+    reason: "If deprecated keys contradict each other, the safer one applies",
+    detectedBy: "config-warnings",
   },
   "weak-certificates": {
     subject:

@@ -17,7 +17,7 @@ export const API = {
   },
   "lenient-requests": {
     text: "Rollcall accepts a mesh-native service without a port, and the `CheckID` field in a check registration. It also accepts an empty or default namespace or partition in more places than Consul",
-    reason: "Agents and clients written for Consul 1.8 must keep working",
+    reason: "Agents and clients written for older versions of Consul must keep working",
     noDetector: BY_REQUESTS,
   },
   "refused-fields": {

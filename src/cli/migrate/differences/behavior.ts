@@ -1,7 +1,7 @@
 /** The differences in the HTTP API, in DNS, for names in two spellings, and in agents. */
 import { parseIp } from "../../../encoding/go/index.ts";
 import { FAIL_OPEN, hasHiddenWanAddress } from "../../../model/index.ts";
-import { queriesWithExpressions, type ServiceRecord } from "../../../server/state/index.ts";
+import type { ServiceRecord } from "../../../server/state/index.ts";
 import { entries, NO_CONFIG, ofConfig, type Facts } from "../facts.ts";
 import { BY_LATER_WRITES, BY_LOAD, BY_OUTAGES, BY_REQUESTS, EVERYWHERE, type Rows } from "./row.ts";
 import { TELEMETRY } from "./telemetry.ts";
@@ -143,14 +143,6 @@ export const HTTP_API: Rows = {
     rollcall: "The transaction is rejected because the session's lock delay applies",
     reason: "The process that held the lock may still be running",
     noDetector: BY_REQUESTS,
-  },
-  "check-without-id": {
-    subject: "A transaction uses `cas` or `delete` on a check without an ID or a name",
-    consul:
-      "Consul 1.8 skips that operation and applies the rest. If it's the leader, its data diverges from the Rollcall servers' data",
-    rollcall: "The whole transaction fails",
-    reason: "The transaction fails in Consul 1.16 too",
-    noDetector: BY_LATER_WRITES,
   },
   "blocked-keys": {
     subject: "`http_config.block_endpoints` with a key, such as `/v1/kv/secret`",
@@ -317,18 +309,6 @@ export const DNS: Rows = {
 };
 
 export const SPELLINGS: Rows = {
-  "query-expressions": {
-    subject: "Expressions in prepared query templates",
-    consul:
-      "Consul 1.8 evaluates from left to right, joins adjacent strings, and reads `010` as an octal number",
-    rollcall:
-      "Rollcall evaluates expressions as Consul 1.16 does, with operator precedence, comparisons and conditions",
-    reason: "Consul itself has changed the language since 1.8",
-    difference: [
-      "These templates contain expressions. If they were stored by Consul 1.8, they may change meaning or become invalid.",
-      ({ snapshot }) => queriesWithExpressions(snapshot.state),
-    ],
-  },
   "chain-spelling": {
     subject:
       "A config entry would break another service's discovery chain, which refers to it with different capitalization",
@@ -366,14 +346,6 @@ export const SPELLINGS: Rows = {
       "The servers store the entry. If its services stay the same, the servers can later assign different virtual IPs to one service, even if all of them run Consul",
     rollcall: "The servers reject the entry",
     reason: "All servers must keep the same data",
-    noDetector: BY_LATER_WRITES,
-  },
-  "renamed-node": {
-    subject: "A node with an ID re-registers with its name capitalized differently",
-    consul:
-      "Consul 1.8 deletes the node's services, so its data diverges from the Rollcall servers' data",
-    rollcall: "The node keeps its services",
-    reason: "Consul 1.16 keeps the services too",
     noDetector: BY_LATER_WRITES,
   },
 };
@@ -444,7 +416,7 @@ export const AGENTS: Rows = {
     subject: "An IPv4 address has leading zeros, such as `010.0.0.1`",
     consul: "Consul 1.16 does not treat it as an IP address",
     rollcall: "The numbers are decimal, so this address is `10.0.0.1`",
-    reason: "Consul 1.8 accepts these addresses, and existing records must keep their meaning",
+    reason: "Older records can have these addresses, and must keep their meaning",
     noDetector: "These addresses don't work with Consul 1.16",
   },
   "only-server-age": {

@@ -5,7 +5,7 @@ import {
   isSingleServer,
   NO_CONFIG,
   ofCluster,
-  runsConsul18,
+  olderVersions,
   versionsBetween,
   votingServers,
 } from "../facts.ts";
@@ -15,41 +15,32 @@ import type { Detection, Rows } from "./row.ts";
 export const CONDITIONS: Rows<Detection> = {
   version: {
     blocker: [
-      "Rollcall works only alongside Consul 1.8 to 2.1.",
-      (facts) => [...versionsBetween(facts, "0.0.0", "1.8.0"), ...versionsBetween(facts, "2.2.0")],
+      "Rollcall works only alongside Consul 1.16 to 2.1.",
+      (facts) => versionsBetween(facts, "2.2.0"),
+    ],
+  },
+  "old-servers": {
+    blocker: [
+      "Rollcall refuses servers that are older than Consul 1.16. Upgrade them to Consul 1.16 first. From Consul 1.8, you can also migrate to Rollcall 3.0.0, and then upgrade Rollcall.",
+      (facts) => olderVersions(facts, "servers"),
+    ],
+  },
+  "old-clients": {
+    difference: [
+      "These client agents can stay in the cluster. Rollcall implements the Consul 1.16 HTTP API, so test your apps against that API before you replace them, and roll back only to Consul 1.16.",
+      (facts) => olderVersions(facts, "clients"),
     ],
   },
   "untested-version": {
     difference: [
-      "Only Consul 1.8 and 1.16 have been tested. Try the move on a copy of the cluster first.",
-      (facts) => [
-        ...versionsBetween(facts, "1.9.0", "1.16.0"),
-        ...versionsBetween(facts, "1.17.0", "2.2.0"),
-      ],
-    ],
-  },
-  "no-way-back": {
-    difference: [
-      "Rollcall writes records in the Consul 1.16 format. To be able to roll back, upgrade to Consul 1.16 first.",
-      (facts) => versionsBetween(facts, "1.9.0", "1.16.0"),
+      "Only Consul 1.16 has been tested. Try the move on a copy of the cluster first.",
+      (facts) => versionsBetween(facts, "1.17.0", "2.2.0"),
     ],
   },
   "later-records": {
     difference: [
       "Consul 1.16 cannot store these parts of your data, so a Rollcall leader won't add servers running that version. Remove the data before you go back to Consul 1.16.",
       ({ snapshot }) => snapshot.laterRecords,
-    ],
-  },
-  "api-after-1.8": {
-    difference: [
-      "Rollcall implements the Consul 1.16 HTTP API, which has no legacy ACL token endpoints. Test your apps against that API before you replace these agents.",
-      (facts) => versionsBetween(facts, "1.8.0", "1.9.0"),
-    ],
-  },
-  "way-back-to-1.8": {
-    difference: [
-      "Once the last Consul 1.8 server has left, the cluster writes records that 1.8 cannot read. After that, you can only roll back with a pre-migration snapshot.",
-      (facts) => (runsConsul18(facts) ? versionsBetween(facts, "1.8.0", "1.9.0") : []),
     ],
   },
   "config-errors": {

@@ -150,14 +150,6 @@ export const SERVICE_MESH = {
       refusedEntries,
     ],
   },
-  "intentions-with-1.8": {
-    subject: "Intentions while a Consul 1.8 server is in the cluster",
-    consul: "You can read intentions, but not change them",
-    rollcall:
-      "You [can change them](../reference/config-entries.md#clusters-with-consul-18-servers)",
-    reason: "You may have to change an intention during a migration",
-    noDetector: BY_LATER_WRITES,
-  },
   "vault-credentials": {
     subject: "You configure a new Vault login for the CA through the API",
     consul: "The login can use any file or cloud identity on the servers",
@@ -186,13 +178,6 @@ export const SERVICE_MESH = {
     rollcall: "The stored configuration stays as you wrote it, and the same default applies",
     reason: "An election must not change a setting",
     noDetector: "A Consul leader has already stored the default",
-  },
-  "ca-key-type": {
-    subject: "Changing the CA's `PrivateKeyType` or `PrivateKeyBits`",
-    consul: "Consul 1.8 applies the change only when it next creates a root certificate",
-    rollcall: "The change rotates the root certificate immediately",
-    reason: "Later versions of Consul do the same",
-    noDetector: BY_LATER_WRITES,
   },
   "certificate-requests": {
     subject: "A certificate request contains a server's name or has no URI",

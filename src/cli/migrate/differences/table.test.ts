@@ -116,7 +116,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [{ left: ["s2"] }, "wait servers-missing: 2 of 3 servers"],
   [{ left: ["s2", "s3"] }, "wait servers-missing: 1 of 3 servers"],
   [{ tags: { s1: { expect: "5" } } }, "wait servers-missing: 3 of 5 servers"],
-  [{ tags: { c1: { build: "1.7.4:" } } }, "blocker version: Consul 1.7.4"],
+  [{ tags: { c1: { build: "1.7.4:" } } }, "difference old-clients: Consul 1.7.4"],
   [{ tags: { c1: { build: "2.2.0:" } } }, "blocker version: Consul 2.2.0"],
   [{ tags: { c1: { build: "2.0.0:" } } }, "difference untested-version: Consul 2.0.0"],
   [{ tags: { s1: { build: "1.16.4+ent:" }, s2: { ft_ns: "1" } } }, "blocker enterprise: s1; s2"],
@@ -124,15 +124,11 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [{ tags: { "*": { build: "1.22.1:" } } }, "difference untested-version: Consul 1.22.1"],
   [
     { tags: { "*": { build: "1.15.2:" } } },
-    "difference untested-version: Consul 1.15.2",
-    "difference no-way-back: Consul 1.15.2",
+    "blocker old-servers: Consul 1.15.2",
+    "difference old-clients: Consul 1.15.2",
   ],
-  [
-    { tags: { s1: { build: "1.8.7:" }, s2: ROLLCALL } },
-    "difference api-after-1.8: Consul 1.8.7",
-    "difference way-back-to-1.8: Consul 1.8.7",
-  ],
-  [{ tags: { c1: { build: "1.8.7:" } } }, "difference api-after-1.8: Consul 1.8.7"],
+  [{ tags: { s1: { build: "1.8.7:" }, s2: ROLLCALL } }, "blocker old-servers: Consul 1.8.7"],
+  [{ tags: { "*": { build: "1.16.0:" } } }],
   [record(9, { CleanupDeadServers: true }), "difference dead-voters: MinQuorum = 0"],
   [record(9, { CleanupDeadServers: false })],
   [{ datacenters: ["dc1", "dc2"] }, "difference datacenters: dc2"],
@@ -286,12 +282,6 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     { ...V21, records: [record(27, { Name: "m", Type: "oidc" })] },
     UNTESTED,
     "difference oidc-logout: m",
-  ],
-  [
-    { tags: { s1: { build: "1.8.7:" } }, records: [record(15, { Provider: "vault" })] },
-    "blocker vault-with-1.8: Consul 1.8.7",
-    "difference api-after-1.8: Consul 1.8.7",
-    "difference way-back-to-1.8: Consul 1.8.7",
   ],
 
   // The case of names.
@@ -611,15 +601,6 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
       Service: { Service: "db", Tags: times(3, () => `\${name.full}${"a".repeat(7000)}`) },
     }),
     "blocker query_template_size: prepared query q",
-  ],
-  [
-    record(7, {
-      ID: "q",
-      Name: "q",
-      Template: { Type: "name_prefix_match" },
-      Service: { Service: '${"a" "b"}' },
-    }),
-    "difference query-expressions: prepared query q",
   ],
   [
     {

@@ -4,15 +4,7 @@ import { unsupportedPartOf } from "../../../mesh/config-entries/index.ts";
 import { faultOfEntry } from "../../../mesh/xds/index.ts";
 import { messageOf } from "../../../errors/index.ts";
 import { isLaterRecordType, unsupportedFieldOf } from "../../../model/index.ts";
-import {
-  agents,
-  counted,
-  entries,
-  ofCluster,
-  since,
-  versionsBetween,
-  type Facts,
-} from "../facts.ts";
+import { agents, counted, entries, ofCluster, since, type Facts } from "../facts.ts";
 import { transparentProxies } from "../mesh-settings.ts";
 import type { Rows } from "./row.ts";
 
@@ -172,16 +164,6 @@ export const NOT_IMPLEMENTED: Rows = {
     blocker: [
       "The CA cannot log in to Vault with this auth method. Give it a token or another auth method.",
       (facts) => vaultLoginsOf(facts, /^alicloud$/),
-    ],
-  },
-  "vault-with-1.8": {
-    subject: "Vault as the CA, while the cluster still has Consul 1.8 agents",
-    consul: "Consul supports that combination",
-    rollcall: "Rollcall can miss a change that Consul 1.8 makes to the CA's settings",
-    reason: NOT_BUILT,
-    blocker: [
-      "With Vault as the CA, Rollcall can miss CA configuration changes made by these versions. Upgrade to Consul 1.16 first.",
-      (facts) => (caProviderOf(facts) === "vault" ? versionsBetween(facts, "1.8.0", "1.9.0") : []),
     ],
   },
   "auth-methods": {

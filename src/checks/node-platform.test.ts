@@ -73,7 +73,7 @@ test("gRPC and H2 ping checks negotiate HTTP/2 over TLS", async () => {
       "passing: HTTP2 ping was successful",
     );
     expect(await firstReport({ H2PING: target })).toBe(
-      `critical: Failed to dial to ${target}: x509: certificate signed by unknown authority`,
+      `critical: Failed to dial to ${target}: tls: failed to verify certificate: x509: certificate signed by unknown authority`,
     );
     expect(await firstReport({ GRPC: target, GRPCUseTLS: true, TLSSkipVerify: true })).toBe(
       "critical: rpc error: code = Unimplemented desc = ",

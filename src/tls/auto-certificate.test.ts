@@ -80,7 +80,7 @@ test.each([
   [
     "client",
     true,
-    "x509: certificate is valid for client.dc1.consul, localhost, not server.dc1.consul",
+    "tls: failed to verify certificate: x509: certificate is valid for client.dc1.consul, localhost, not server.dc1.consul",
   ],
   ["other", false, "x509: certificate signed by unknown authority"],
 ])(
@@ -110,7 +110,7 @@ test.each([
 });
 
 const WRONG_NAME =
-  "x509: certificate is valid for client.dc1.consul, localhost, not server.dc1.consul";
+  "tls: failed to verify certificate: x509: certificate is valid for client.dc1.consul, localhost, not server.dc1.consul";
 const named = { verifyOutgoing: true, verifyServerHostname: true };
 
 test.each([

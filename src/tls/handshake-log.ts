@@ -71,9 +71,15 @@ export class HandshakeLog {
    * @param error "" if the message says what has failed
    * @param host the other side
    * @param fields identify the connection
+   * @param cause tells failures with the same message apart
    */
-  add(message: string, error: string, host: string, fields: LogFields): void {
-    const cause = CLOSED.test(error) ? "closed" : error;
+  add(
+    message: string,
+    error: string,
+    host: string,
+    fields: LogFields,
+    cause = CLOSED.test(error) ? "closed" : error,
+  ): void {
     const limited = this.#limit.admit(`${message} ${cause} ${host}`);
     if (limited === undefined) return;
     const advice = ADVICE.find(([pattern]) => pattern.test(`${message}: ${error}`))?.[1];

@@ -98,18 +98,33 @@ const RPC_CONNECTIONS: readonly (readonly [client: Rpc, server: Rpc, outcome: st
   [["", outgoing], [""], "remote error: tls: unrecognized name"],
   [["", outgoing], ["other"], "x509: certificate signed by unknown authority"],
   [["", outgoing], ["expired"], "x509: certificate has expired or is not yet valid"],
+  [
+    ["", named],
+    ["other"],
+    "tls: failed to verify certificate: x509: certificate signed by unknown authority",
+  ],
+  [
+    ["", named],
+    ["expired"],
+    "tls: failed to verify certificate: x509: certificate has expired or is not yet valid",
+  ],
   [["", outgoing], ["client"], "hello"],
   [
     ["", named],
     ["client"],
-    "x509: certificate is valid for client.dc1.consul, localhost, not server.dc1.consul",
+    "tls: failed to verify certificate: x509: certificate is valid for client.dc1.consul, localhost, not server.dc1.consul",
   ],
 ];
 
 async function connectRpc(client: Rpc, server: Rpc, network?: Network): Promise<string> {
   const { address } = await serveRpc(server, network);
   const { tls } = await configurator(tlsConfig(...client), network);
-  return tls.rpc.connect(address, "dc1", signal).then(
+  return outcomeOf(tls.rpc.connect(address, "dc1", signal));
+}
+
+/** Returns the server's first text, "closed", or the error of the handshake. */
+function outcomeOf(connecting: Promise<Duplex>): Promise<string> {
+  return connecting.then(
     async (stream) => {
       stream.on("error", () => {});
       const text = await Promise.race([
@@ -130,6 +145,19 @@ test.each(RPC_CONNECTIONS)(
     expect(await connectRpc(client, server, simulatedNetwork())).toBe(outcome);
   },
 );
+
+test("a server logs why it distrusts a client's certificate, also in simulations", async () => {
+  for (const network of [undefined, simulatedNetwork()]) {
+    const { address, lines } = await serveRpc(["server", incoming], network);
+    const { tls } = await configurator(tlsConfig("other", outgoing), network);
+    await outcomeOf(tls.rpc.connect(address, "dc1", signal));
+    expect(lines).toEqual([
+      expect.stringContaining(
+        'error="tls: failed to verify certificate: x509: certificate signed by unknown authority"',
+      ),
+    ]);
+  }
+});
 
 test("client agents can connect with certificates of the mesh, but not as servers; services cannot connect", async () => {
   const { authority, store } = authorityUnderTest(undefined, { platform: nodePlatform() });
@@ -184,7 +212,7 @@ test("verifies the name of a server in another datacenter", async () => {
   const { address } = await serveRpc(["server"]);
   const { tls, lines } = await configurator(tlsConfig("", named));
   await expect(tls.rpc.connect(address, "dc2", signal)).rejects.toThrow(
-    "x509: certificate is valid for server.dc1.consul, localhost, not server.dc2.consul",
+    "tls: failed to verify certificate: x509: certificate is valid for server.dc1.consul, localhost, not server.dc2.consul",
   );
   expect(lines).toEqual([
     expect.stringContaining(
@@ -201,16 +229,20 @@ test("connects without TLS if verify_outgoing is not set, whatever certificates 
 });
 
 // Other systems have only one loopback address.
-test.runIf(process.platform === "linux").each([
+test.each([
   ["127.0.0.2", "127.0.0.2"],
   ["0.0.0.0", "127.0.0.1"],
   ["::1", "127.0.0.1"],
-])("with bind_addr %s, connects to servers from %s", { tags: "ci" }, async (bindAddr, expected) => {
-  const { tls } = await configurator(tlsConfig("client"), undefined, bindAddr);
-  const listener = scope.use(await listen((stream, peer) => stream.end(peer.host)));
-  const stream = await tls.rpc.connect(hostPort(listener.address), "dc1", signal);
-  expect(await firstText(stream)).toBe(expected);
-});
+])(
+  "with bind_addr %s, connects to servers from %s",
+  { tags: ["ci", "linux"] },
+  async (bindAddr, expected) => {
+    const { tls } = await configurator(tlsConfig("client"), undefined, bindAddr);
+    const listener = scope.use(await listen((stream, peer) => stream.end(peer.host)));
+    const stream = await tls.rpc.connect(hostPort(listener.address), "dc1", signal);
+    expect(await firstText(stream)).toBe(expected);
+  },
+);
 
 test("logs equal failures of handshakes once a minute", async () => {
   const { address, lines, clock } = await serveRpc([""]);
@@ -226,6 +258,17 @@ test("logs equal failures of handshakes once a minute", async () => {
   await clock.run(60_000);
   await attempt();
   expect(lines[1]).toContain("omitted=1");
+});
+
+test("logs a refusal once, whether the server's alert or its reset arrives first", async () => {
+  const { tls, lines } = await configurator(tlsConfig("other", outgoing));
+  const alert = "remote error: tls: bad certificate";
+  for (const error of [alert, "write ECONNRESET"]) tls.rpc.refused("10.0.0.1:8300", error);
+  for (const error of ["write EPIPE", alert]) tls.rpc.refused("10.0.0.2:8300", error);
+  expect(lines).toEqual([
+    expect.stringContaining(`server=10.0.0.1:8300 error="${alert}"`),
+    expect.stringContaining("server=10.0.0.2:8300"),
+  ]);
 });
 
 test("logs refused connections without TLS once a minute for each host, with the fix", async () => {

@@ -442,9 +442,10 @@ export class TlsConfigurator {
     const certificate =
       rpc.context.cert === undefined ? "without a certificate" : "with a certificate";
     const kind = settings.rpc.verifyOutgoing ? certificate : "without TLS";
-    this.#log.add(`server closed a connection ${kind} before its first reply`, error, server, {
-      server,
-    });
+    const message = `server closed a connection ${kind} before its first reply`;
+    // With TLS 1.3, a server refuses a certificate while this agent already sends its first call.
+    // Timing decides whether the agent reads the alert or its write fails, so both count as one.
+    this.#log.add(message, error, server, { server }, "refused");
   }
 
   /**

@@ -17,18 +17,22 @@ describe("TLS", () => {
   test.each<[string, TlsOptions, string]>([
     ["server", { context: { ca } }, "hello"],
     ["server", { context: { ca }, serverName: "rollcall.test" }, "hello"],
-    ["server", {}, "x509: certificate signed by unknown authority"],
+    [
+      "server",
+      {},
+      "tls: failed to verify certificate: x509: certificate signed by unknown authority",
+    ],
     ["server", { skipVerify: true }, "hello"],
     [
       "server",
       { context: { ca }, serverName: "other.test" },
-      "x509: certificate is valid for rollcall.test, not other.test",
+      "tls: failed to verify certificate: x509: certificate is valid for rollcall.test, not other.test",
     ],
     ["name-only", { context: { ca }, serverName: "rollcall.test" }, "hello"],
     [
       "name-only",
       { context: { ca } },
-      "x509: cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs",
+      "tls: failed to verify certificate: x509: cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs",
     ],
     ["server", { context: { ca: "no certificate", cert: "none", key: "none" } }, "tls: "],
   ])("%s with %j: %s", async (certificate, tls, outcome) => {

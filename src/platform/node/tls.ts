@@ -17,6 +17,7 @@ import { authorityBlocks, certificateBlocks, chainBlocks, normalizePrivateKey } 
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
+const NOT_VERIFIED = "tls: failed to verify certificate: ";
 const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
 const EXPIRED = "x509: certificate has expired or is not yet valid";
 const TLS_TEXTS: Readonly<Record<string, string>> = {
@@ -74,7 +75,7 @@ export async function secure(
       options.isPeerTrusted === true
         ? create(stream)
         : withHandshakeLimits(stream, "SERVER", create);
-    await handshake(secured, signal);
+    await handshake(secured, options, signal);
     limitRecords(secured);
     return secured;
   } catch (error) {
@@ -105,9 +106,13 @@ function uriError(names: string | undefined, uri: string): Error | undefined {
   return new Error(`x509: certificate is valid for ${found}, not ${uri}`);
 }
 
-function handshake(secured: TLSSocket, signal: AbortSignal): Promise<void> {
+function handshake(secured: TLSSocket, options: TlsOptions, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    secured.on("error", (error) => reject(new RollcallError("net/dial", errorText(error))));
+    secured.on("error", (error) => {
+      const isDistrusted = Boolean(secured.authorizationError);
+      const text = isDistrusted ? verificationText(error, options) : errorText(error);
+      reject(new RollcallError("net/dial", text));
+    });
     secured.on("close", () => reject(new RollcallError("net/dial", "EOF")));
     const onAbort = (): void => {
       reject(signal.reason);
@@ -129,6 +134,14 @@ export function errorText(error: unknown): string {
   // reset does the error have a `syscall`.
   const isClosed = code === "ECONNRESET" && !("syscall" in (error as object));
   return isClosed ? "EOF" : (TLS_TEXTS[code] ?? alertText(code) ?? errnoText(error));
+}
+
+/**
+ * Returns Go's text for a certificate that fails verification. Go's handshake adds a prefix, which
+ * is missing where Consul verifies the certificate itself because it expects no hostname.
+ */
+export function verificationText(error: unknown, { acceptsAnyName, uri }: TlsOptions = {}): string {
+  return acceptsAnyName || uri !== undefined ? errorText(error) : NOT_VERIFIED + errorText(error);
 }
 
 /** The names that Go gives to alerts (RFC 8446 §6), where they differ from OpenSSL's. */
@@ -339,7 +352,9 @@ function serverHandshake(
       const isForged = /ASN1_item_verify|provider signature failure|:rsa routines:/.test(
         messageOf(error),
       );
-      fail(isForged ? `${UNKNOWN_AUTHORITY}, or invalid signature` : errorText(error));
+      fail(
+        isForged ? `${NOT_VERIFIED}${UNKNOWN_AUTHORITY}, or invalid signature` : errorText(error),
+      );
     });
     secured.on("close", () => {
       settled();
@@ -371,12 +386,11 @@ function clientCertificateError(secured: TLSSocket): string | undefined {
   const certificate = secured.getPeerX509Certificate();
   if (certificate === undefined) return "tls: client didn't provide a certificate";
   if (secured.isSessionReused() && Date.parse(certificate.validTo) <= nodeClock.wallMs()) {
-    return `tls: failed to verify client certificate: ${EXPIRED}`;
+    return NOT_VERIFIED + EXPIRED;
   }
   const error = verificationErrorOf(secured);
   if (error === undefined) return undefined;
-  const text = TLS_TEXTS[errnoOf(error) ?? ""] ?? `x509: ${messageOf(error)}`;
-  return `tls: failed to verify client certificate: ${text}`;
+  return NOT_VERIFIED + (TLS_TEXTS[errnoOf(error) ?? ""] ?? `x509: ${messageOf(error)}`);
 }
 
 /** Locations of the bundle in Linux distributions. */

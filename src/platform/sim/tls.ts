@@ -17,7 +17,7 @@ import type { Duplex } from "node:stream";
 import { RollcallError } from "../../errors/index.ts";
 import { nameMismatch } from "../node/certificate-names.ts";
 import { certificateBlocks } from "../node/pem.ts";
-import { errorText, identityError } from "../node/tls.ts";
+import { errorText, identityError, verificationText } from "../node/tls.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 /** Types of TLS records (RFC 8446 §5.1). */
@@ -74,7 +74,9 @@ export async function secureSimulated(
       ? undefined
       : (chainError(chain, context, nowMs(), "server") ??
         identityError(chain[0]?.subjectAltName, name, options));
-    if (failure !== undefined) throw new RollcallError("net/dial", errorText(failure));
+    if (failure !== undefined) {
+      throw new RollcallError("net/dial", verificationText(failure, options));
+    }
     const answer: ClientCertificate = {
       certificate: server.requiresCertificate ? (context.cert ?? "") : "",
     };
@@ -121,10 +123,7 @@ export async function secureAcceptedSimulated(
         throw new RollcallError("net/dial", "tls: client didn't provide a certificate");
       }
       const failure = chainError(chain, context, nowMs(), "client");
-      if (failure !== undefined) {
-        const text = `tls: failed to verify client certificate: ${errorText(failure)}`;
-        throw new RollcallError("net/dial", text);
-      }
+      if (failure !== undefined) throw new RollcallError("net/dial", verificationText(failure));
     }
 
     return {

@@ -145,7 +145,7 @@ test.each([
     methods.push(method);
     throw new RollcallError("net/dial", "failed");
   });
-  // This server closes connections for gRPC, as Consul 1.8 does.
+  // This server closes connections for gRPC.
   const server = { ...SERVER, tags: { Features } };
   await clock.until(errorOf(pool.call(server, "Peering.List", DEFAULT_QUERY)));
   expect(methods).toEqual([first]);

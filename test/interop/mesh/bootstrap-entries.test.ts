@@ -1,21 +1,30 @@
 /**
- * Compares `config_entries.bootstrap` with a real Consul server: the entries that it creates, and
- * the errors of `validate`.
- *
- * @module-tag consul-1_8
+ * Compares `config_entries.bootstrap` with the recording of a Consul server: the entries that it
+ * creates, and the errors of `validate`.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { describe, test } from "vitest";
 import {
   createDirectory,
   eventually,
-  ROLLCALL,
+  PROGRAMS,
   run,
   startDevAgent,
-  type AgentProcess,
+  tagsOf,
+  type Implementation,
 } from "../harness/index.ts";
-import { withoutLaterFields } from "../harness/later-fields.ts";
+import { RECORDED_PROGRAMS, RecordedResults } from "../harness/recorded-results.ts";
+
+const recorded = new RecordedResults("bootstrap-entries-1.16.json");
+
+/**
+ * Drops the indexes, and the hash of an entry with `Config`. Consul hashes a number in `Config` as
+ * an integer if it comes from a file, and as a float if it comes from the API.
+ */
+function comparable(this: object, key: string, value: unknown): unknown {
+  return key.endsWith("Index") || (key === "Hash" && "Config" in this) ? undefined : value;
+}
 
 function writeConfig(entries: string): string {
   const directory = createDirectory();
@@ -25,8 +34,13 @@ function writeConfig(entries: string): string {
   return path;
 }
 
-test("creates the same entries as Consul", async () => {
-  const path = writeConfig(`
+for (const implementation of RECORDED_PROGRAMS) {
+  describe(implementation, { tags: tagsOf(implementation) }, () => defineTests(implementation));
+}
+
+function defineTests(implementation: Implementation): void {
+  test("creates the same entries as Consul", async () => {
+    const path = writeConfig(`
     bootstrap {
       kind = "proxy-defaults"
       name = "global"
@@ -46,38 +60,29 @@ test("creates the same entries as Consul", async () => {
       name = "web"
       routes { match { http { path_prefix = "/a" } } destination { service_subset = "v1" } }
     }`);
-  const flags = [`-config-file=${path}`];
-  await using consul = await startDevAgent({ implementation: "consul-1.8", flags });
-  await using rollcall = await startDevAgent({ flags });
-  for (const agent of [consul, rollcall]) {
+    const flags = [`-config-file=${path}`];
+    await using agent = await startDevAgent({ implementation, flags });
     const readLast = () => agent.request("/v1/config/service-router/web");
-    await eventually(
-      `${agent.implementation} has the entries`,
-      readLast,
-      ({ status }) => status === 200,
-    );
-  }
-  const list = async (agent: AgentProcess, kind: string): Promise<unknown> =>
-    JSON.parse((await agent.request(`/v1/config/${kind}`)).body, (key, value: unknown) =>
-      key.endsWith("Index") ? undefined : value,
-    );
-  for (const kind of ["proxy-defaults", "service-defaults", "service-resolver", "service-router"]) {
-    expect(withoutLaterFields(await list(rollcall, kind))).toEqual(
-      withoutLaterFields(await list(consul, kind)),
-    );
-  }
-});
+    await eventually("the agent has the entries", readLast, ({ status }) => status === 200);
+    for (const kind of [
+      "proxy-defaults",
+      "service-defaults",
+      "service-resolver",
+      "service-router",
+    ]) {
+      const { body } = await agent.request(`/v1/config/${kind}`);
+      recorded.expectNext(implementation, JSON.parse(body, comparable));
+    }
+  });
 
-test.each([
-  'kind = "x"',
-  'name = "web"',
-  'kind = "service-defaults" name = "web" unknown = 1',
-  'kind = "service-splitter" name = "web"',
-])("refuses { %s } with the text of Consul", async (entry) => {
-  const path = writeConfig(`bootstrap = [{ ${entry} }]`);
-  const validateWith = async (program: string): Promise<unknown> => {
-    const { code, stderr } = await run([program, "validate", path]);
-    return { code, error: stderr.trim() };
-  };
-  expect(await validateWith(ROLLCALL)).toEqual(await validateWith("consul"));
-});
+  test.each([
+    'kind = "x"',
+    'name = "web"',
+    'kind = "service-defaults" name = "web" unknown = 1',
+    'kind = "service-splitter" name = "web"',
+  ])("refuses { %s } with the text of Consul", async (entry) => {
+    const path = writeConfig(`bootstrap = [{ ${entry} }]`);
+    const { code, stderr } = await run([PROGRAMS[implementation], "validate", path]);
+    recorded.expectNext(implementation, { code, error: stderr.trim().replaceAll(path, "FILE") });
+  });
+}

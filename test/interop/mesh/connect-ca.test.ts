@@ -1,7 +1,7 @@
 /**
- * The certificate authority of the service mesh, in a cluster of Consul and Rollcall servers: with
- * either leader, all have the same roots, and issue certificates that OpenSSL verifies. Another
- * datacenter of either program trusts them too.
+ * The certificate authority of the service mesh, in a cluster in which one server may run Consul:
+ * with either leader, all have the same roots, and issue certificates that OpenSSL verifies.
+ * Another datacenter of either program trusts them too.
  *
  * @module-tag openssl
  */
@@ -62,7 +62,7 @@ async function waitForRoots(addresses: readonly string[], other = ""): Promise<R
  * root.
  */
 async function verifyLeaf(address: string, service: string, root: string): Promise<Leaf> {
-  // Consul 1.8 serves its roots before a new leader can sign.
+  // Consul serves its roots before a new leader can sign.
   const response = await eventually(
     `the leader of ${address} has loaded its CA`,
     () => http(address, `/v1/agent/connect/ca/leaf/${service}`),
@@ -107,27 +107,15 @@ async function configure(address: string, fields: object): Promise<void> {
   expect(response, response.body).toMatchObject({ status: 200 });
 }
 
-/**
- * Moves the leadership to Consul or to a server of Rollcall. Consul 1.8.7 cannot transfer its
- * leadership, so it is restarted.
- */
-function makeLeader(cluster: Cluster, kind: "consul" | "rollcall"): Promise<AgentProcess> {
-  const consul = cluster.agent("consul");
-  const isWanted = (leader: AgentProcess): boolean => (leader === consul) === (kind === "consul");
-  const changeLeader = async (): Promise<AgentProcess> => {
+async function makeLeader(cluster: Cluster, name: string): Promise<AgentProcess> {
+  const transfer = async (): Promise<AgentProcess> => {
     const leader = await cluster.waitForLeader();
-    if (isWanted(leader)) return leader;
-    if (leader === consul) {
-      await consul.kill("SIGKILL");
-      await cluster.waitForLeader();
-      consul.start();
-    } else {
-      const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === consul.name)?.ID;
-      await leader.request(`/v1/operator/raft/transfer-leader?id=${id}`, { method: "PUT" });
-    }
+    if (leader.name === name) return leader;
+    const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === name)?.ID;
+    await leader.request(`/v1/operator/raft/transfer-leader?id=${id}`, { method: "POST" });
     return cluster.waitForLeader();
   };
-  return eventually(`${kind} leads`, changeLeader, isWanted);
+  return eventually(`${name} leads`, transfer, (leader) => leader.name === name);
 }
 
 const uriOf = ({ TrustDomain }: Roots, datacenter: string, service: string): string =>
@@ -135,17 +123,17 @@ const uriOf = ({ TrustDomain }: Roots, datacenter: string, service: string): str
 
 const FLAGS = ['-hcl=primary_datacenter = "dc1" connect { enabled = true }'];
 
-for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
   test(
     `leaders and datacenters of Rollcall and ${implementation} use the same authority, and rotate its root`,
     { tags: tagsOf(implementation) },
     async () => {
       await using cluster = await startCluster({
-        servers: [{ implementation, name: "consul" }, "rollcall", "rollcall"],
+        servers: [{ implementation, name: "other" }, { name: "rollcall" }, "rollcall"],
         flags: [...FLAGS, "-hcl=performance { raft_multiplier = 3 }"],
       });
       const servers = cluster.servers.map(({ address }) => address);
-      const consul = cluster.agent("consul").address;
+      const other = cluster.agent("other").address;
       await makeLeader(cluster, "rollcall");
       const created = await waitForRoots(servers);
       for (const address of servers) {
@@ -153,7 +141,7 @@ for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
         expect(ServiceURI).toBe(uriOf(created, "dc1", "web"));
       }
 
-      await makeLeader(cluster, "consul");
+      await makeLeader(cluster, "other");
       const secondary = { flags: FLAGS, joinWan: cluster };
       await using dc2 = new Cluster({ ...secondary, dc: "dc2", servers: [implementation] });
       await using dc3 = new Cluster({ ...secondary, dc: "dc3" });
@@ -171,27 +159,27 @@ for (const implementation of ["consul-1.8", "consul-1.16"] as const) {
         await verifyLeaf(address, "api", activeRoot(created));
       }
 
-      await makeLeader(cluster, "consul");
+      await makeLeader(cluster, "other");
       expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: rotated.ActiveRootID });
-      await verifyLeaf(consul, "other", activeRoot(created));
+      await verifyLeaf(other, "other", activeRoot(created));
 
-      // Consul 1.8 creates another root only for another key of the operator.
+      // The operator's own key creates another root, which a change of other settings keeps.
       const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
       const PrivateKey = privateKey.export({ type: "sec1", format: "pem" });
       const Config = { PrivateKey, IntermediateCertTTL: "8760h" };
       for (const settings of [Config, { ...Config, LeafCertTTL: "48h" }]) {
-        const { ModifyIndex } = (await http(consul, CONFIGURATION)).json() as {
+        const { ModifyIndex } = (await http(other, CONFIGURATION)).json() as {
           ModifyIndex: number;
         };
-        await configure(consul, { Config: settings, ModifyIndex });
+        await configure(other, { Config: settings, ModifyIndex });
       }
-      const ofConsul = await waitForRoots(all, rotated.ActiveRootID);
+      const ofOther = await waitForRoots(all, rotated.ActiveRootID);
       const next = await makeLeader(cluster, "rollcall");
       expect((await next.request(CONFIGURATION)).json()).toMatchObject({
         Config: { LeafCertTTL: "48h" },
       });
-      for (const address of all) await verifyLeaf(address, "last", activeRoot(ofConsul));
-      expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: ofConsul.ActiveRootID });
+      for (const address of all) await verifyLeaf(address, "last", activeRoot(ofOther));
+      expect(await waitForRoots(all)).toMatchObject({ ActiveRootID: ofOther.ActiveRootID });
     },
   );
 }

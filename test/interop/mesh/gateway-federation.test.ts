@@ -4,7 +4,6 @@
  * client agents of Rollcall.
  *
  * @module-tag envoy
- * @module-tag consul-1_8
  * @module-tag nightly
  */
 import { describe, expect, test } from "vitest";
@@ -13,7 +12,6 @@ import { startEnvoy } from "./envoy-process.ts";
 
 /** The programs of the primary and of the secondary datacenter. */
 const PAIRS = [
-  ["rollcall", "consul-1.8"],
   ["rollcall", "rollcall"],
   ["rollcall", "consul-1.16"],
   ["consul-1.16", "rollcall"],

@@ -27,7 +27,6 @@ export async function waitForMesh(agent: AgentProcess): Promise<void> {
       ({ status }) => status === 200,
     );
   await waitForSuccess("has a CA", "/v1/discovery-chain/a");
-  if (agent.implementation.endsWith("1.8")) return;
   // Only a config entry can store the name of a peer.
   const Sources = [{ Name: "probe", Peer: "probe", Action: "deny" }];
   const body = JSON.stringify({ Kind: "service-intentions", Name: "probe", Sources });

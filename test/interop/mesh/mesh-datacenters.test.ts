@@ -17,10 +17,9 @@ const FEDERATIONS: readonly {
   readonly primary: Implementation;
   readonly secondaries: readonly Implementation[];
 }[] = [
-  { primary: "rollcall", secondaries: ["consul-1.8"] },
+  { primary: "rollcall", secondaries: ["rollcall"] },
   { primary: "rollcall", secondaries: ["consul-1.16"] },
   { primary: "consul-1.16", secondaries: ["rollcall"] },
-  { primary: "consul-1.8", secondaries: ["rollcall"] },
 ];
 const MANAGEMENT = "11111111-2222-3333-4444-555555555555";
 const REPLICATION = "aaaaaaaa-2222-3333-4444-555555555555";
@@ -93,7 +92,7 @@ for (const { primary, secondaries } of FEDERATIONS) {
       const addresses = secondaries.map(nextAddress);
       const addressOf = (program: Implementation): string =>
         addresses[secondaries.indexOf(program)] ?? "";
-      const isMigrated = !primary.endsWith("1.8");
+      const entries = primary === "rollcall" ? ENTRIES : [...ENTRIES, ...ENTRIES_OF_CONSUL];
       const clusters: Cluster[] = [];
       afterAll(() => Promise.all(clusters.map((cluster) => cluster[Symbol.asyncDispose]())));
 
@@ -136,11 +135,8 @@ for (const { primary, secondaries } of FEDERATIONS) {
           SecretID: REPLICATION,
           Policies: [{ Name: policy.Name }],
         });
-        for (const entry of ENTRIES.slice(isMigrated ? 0 : 1)) {
-          await write("PUT", "/v1/config", entry);
-        }
+        for (const entry of entries) await write("PUT", "/v1/config", entry);
         if (primary === "consul-1.16") {
-          for (const entry of ENTRIES_OF_CONSUL) await write("PUT", "/v1/config", entry);
           await write("PUT", "/v1/config", {
             Kind: "exported-services",
             Name: "default",
@@ -153,15 +149,12 @@ for (const { primary, secondaries } of FEDERATIONS) {
           Action: "allow",
         }));
         await write("POST", PATH, { SourceName: "*", DestinationName: "api", Action: "allow" });
-        if (primary !== "consul-1.8") {
-          const peers = isMigrated ? [{ Name: "pay", Peer: "east", Action: "allow" }] : [];
-          const Sources = [
-            { Name: "web", Permissions },
-            { Name: "cli", Action: "allow" },
-            ...peers,
-          ];
-          await write("PUT", "/v1/config", { Kind: "service-intentions", Name: "api", Sources });
-        }
+        const Sources = [
+          { Name: "web", Permissions },
+          { Name: "cli", Action: "allow" },
+          { Name: "pay", Peer: "east", Action: "allow" },
+        ];
+        await write("PUT", "/v1/config", { Kind: "service-intentions", Name: "api", Sources });
         // The secondaries start after the writes, and so replicate each entry once.
         for (const [at, implementation] of secondaries.entries()) {
           const servers = [{ address: addressOf(implementation), implementation }];
@@ -174,33 +167,24 @@ for (const { primary, secondaries } of FEDERATIONS) {
       test.each(secondaries)(
         "%s gets the intentions, and allows no local service in place of a peer's",
         async (program) => {
-          const isOpen = primary === "consul-1.8";
           await expectAllowed(program, {
             "web db": true,
             "cli db": false,
             "cli api": true,
-            "web api": isOpen,
-            "pay api": isOpen,
+            "web api": false,
+            "pay api": false,
           });
         },
       );
 
       test.each(secondaries)("%s gets the config entries", async (program) => {
-        const isComplete = isMigrated && !program.endsWith("1.8");
-        const all = [...ENTRIES, ...ENTRIES_OF_CONSUL].map(({ Kind }) => Kind);
-        const kinds = isComplete ? all : ["service-resolver", "service-splitter"];
+        const kinds = [...ENTRIES, ...ENTRIES_OF_CONSUL].map(({ Kind }) => Kind);
         const read = async (address: string): Promise<string> => {
           const lists = await Promise.all(
             kinds.map((kind) => send<object[]>(address, "GET", `/v1/config/${kind}`)),
           );
           const own = { CreateIndex: 0, ModifyIndex: 0, Status: 0 };
-          return JSON.stringify(
-            lists
-              .flat()
-              .map((entry) =>
-                isComplete ? { ...entry, ...own } : (entry as { Name: string }).Name,
-              ),
-          );
+          return JSON.stringify(lists.flat().map((entry) => ({ ...entry, ...own })));
         };
         const expected = await read(PRIMARY);
         await eventually(
@@ -208,9 +192,7 @@ for (const { primary, secondaries } of FEDERATIONS) {
           () => read(addressOf(program)),
           (own) => own === expected,
         );
-        if (isComplete) {
-          expect(await send(addressOf(program), "GET", "/v1/config/exported-services")).toEqual([]);
-        }
+        expect(await send(addressOf(program), "GET", "/v1/config/exported-services")).toEqual([]);
       });
 
       test("all get later changes, also those that a secondary datacenter forwards", async () => {
@@ -239,7 +221,7 @@ for (const { primary, secondaries } of FEDERATIONS) {
             { Type: "intentions", LastError: "" },
           ]);
           expect(states[0]?.Written).toBe(
-            isMigrated ? ENTRIES.length + ENTRIES_OF_CONSUL.length - 1 : ENTRIES.length - 1,
+            entries.filter(({ Kind }) => Kind !== "service-intentions").length,
           );
         });
       }

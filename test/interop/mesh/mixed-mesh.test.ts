@@ -1,8 +1,8 @@
 /**
- * The service mesh in a cluster of both programs: a Consul 1.8 leader, a Rollcall follower, and a
+ * The service mesh in a cluster of both programs: a Consul leader, a Rollcall follower, and a
  * client agent of each. The follower never becomes a voter, so that the leader does not change.
  *
- * @module-tag consul-1_8
+ * @module-tag consul-1_16
  * @module-tag nightly
  */
 import { X509Certificate } from "node:crypto";
@@ -11,7 +11,6 @@ import { expectSameRecords } from "../harness/compare-servers.ts";
 import { eventually, http, nextAddress, startCluster, type Cluster } from "../harness/index.ts";
 
 const PROGRAMS = ["consul", "rollcall"] as const;
-/** Without the index table: Consul 1.8.7 does not store the index of the last certificate. */
 const MESH_TABLES = ["configEntries", "intentions", "caRoots"];
 
 async function send<T>(address: string, method: string, path: string, json?: object): Promise<T> {
@@ -45,7 +44,7 @@ const entriesOf = (Name: string) => [
   { Kind: "terminating-gateway", Name: `exit-${Name}`, Services: [{ Name: `outside-${Name}` }] },
 ];
 
-describe("a consul-1.8 leader with a rollcall follower", () => {
+describe("a consul-1.16 leader with a rollcall follower", () => {
   const [LEADER, FOLLOWER] = [nextAddress(), nextAddress()];
   const CLIENTS = { consul: nextAddress(), rollcall: nextAddress() };
   const agents = [LEADER, FOLLOWER, ...Object.values(CLIENTS)];
@@ -56,11 +55,11 @@ describe("a consul-1.8 leader with a rollcall follower", () => {
     cluster = await startCluster({
       bootstrap: "first",
       servers: [
-        { address: LEADER, implementation: "consul-1.8" },
+        { address: LEADER, implementation: "consul-1.16" },
         { address: FOLLOWER, implementation: "rollcall" },
       ],
       clients: [
-        { address: CLIENTS.consul, implementation: "consul-1.8" },
+        { address: CLIENTS.consul, implementation: "consul-1.16" },
         { address: CLIENTS.rollcall, implementation: "rollcall" },
       ],
       flags: ["-hcl=connect { enabled = true }"],
@@ -137,16 +136,13 @@ describe("a consul-1.8 leader with a rollcall follower", () => {
       for (const entry of entriesOf(name)) {
         expect(await send(client, "PUT", "/v1/config", entry)).toBe(true);
       }
-      // Rollcall has the format of Consul 1.16.
-      const isRollcall = (agent: string) => cluster.agent(agent).implementation === "rollcall";
       const readChain = (agent: string) => send(agent, "GET", `/v1/discovery-chain/${name}`);
       for (const agent of agents) {
         const chain = await readChain(agent);
         expect(chain).toMatchObject({
           Chain: { StartNode: expect.stringMatching(`^router:${name}.default`) },
         });
-        const model = agents.find((other) => isRollcall(other) === isRollcall(agent)) ?? "";
-        expect(chain).toEqual(await readChain(model));
+        expect(chain).toEqual(await readChain(LEADER));
         for (const entry of entriesOf(name)) {
           expect(await send(agent, "GET", `/v1/config/${entry.Kind}/${entry.Name}`)).toMatchObject(
             entry,

@@ -1,6 +1,6 @@
 /**
- * Random config entries with the fields of Consul 1.8. They refer to each other, and some are
- * invalid.
+ * Random config entries with the basic fields of discovery chains and gateways. They refer to each
+ * other, and some are invalid.
  */
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Random config entries with the kinds and fields that Consul 1.8 does not have. They refer to each
- * other, and some are invalid.
+ * Random config entries with the kinds and fields that random-config-entries.ts leaves out. They
+ * refer to each other, and some are invalid.
  */
 import type { SimRandom } from "../../../src/platform/sim/index.ts";
 import type { RandomEntry } from "./random-config-entries.ts";

@@ -1,6 +1,6 @@
 /**
- * `rollcall troubleshoot A B` through a client agent whose server runs Consul, and the commands
- * that it advises.
+ * `rollcall troubleshoot A B` through a client agent with a server of either program, and the
+ * commands that it advises.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -9,10 +9,10 @@ import { eventually, Program, ROLLCALL, run, startCluster, tagsOf } from "../har
 import { startMeshAgent, waitForMesh } from "./mesh-agent.ts";
 import { PASSING, put, untilResponse } from "./mesh-client.ts";
 
-for (const consul of ["consul-1.8", "consul-1.16"] as const) {
-  test(`names each fault with a server of ${consul}`, { tags: tagsOf(consul) }, async () => {
+for (const program of ["rollcall", "consul-1.16"] as const) {
+  test(`names each fault with a server of ${program}`, { tags: tagsOf(program) }, async () => {
     await using cluster = await startCluster({
-      servers: [consul],
+      servers: [program],
       clients: ["rollcall"],
       flags: ["-hcl=connect { enabled = true }"],
     });

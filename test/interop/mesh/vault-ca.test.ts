@@ -5,7 +5,6 @@
  * @module-tag vault
  * @module-tag user-namespaces
  * @module-tag ip
- * @module-tag consul-1_8
  * @module-tag openssl
  */
 import { X509Certificate } from "node:crypto";

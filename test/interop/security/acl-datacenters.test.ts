@@ -1,6 +1,6 @@
 /**
- * Access control in two datacenters: a primary one of Consul with secondary ones of Rollcall, and
- * the reverse. One secondary replicates tokens, the other asks the primary.
+ * Access control in three datacenters: all of Rollcall, a primary one of Consul with secondary ones
+ * of Rollcall, and the reverse. One secondary replicates tokens, the other asks the primary.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -24,9 +24,7 @@ type Send = (
 ) => Promise<HttpResponse>;
 
 const ROWS: readonly (readonly [primary: Implementation, secondary: Implementation])[] = [
-  ["consul-1.8", "rollcall"],
-  // Open gates do not exclude datacenters of Consul 1.8.
-  ["rollcall", "consul-1.8"],
+  ["rollcall", "rollcall"],
   ["consul-1.16", "rollcall"],
   ["rollcall", "consul-1.16"],
 ];
@@ -156,9 +154,7 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
     ]);
     const ofPrimary = await createToken(dc1, "local-of-primary", { Local: true });
     expect(await write(replicating, ofPrimary.SecretID)).toBe(403);
-    // Consul 1.8.7 accepts the primary's local tokens if it has to ask for them.
-    const expected = secondary === "consul-1.8" ? 200 : 403;
-    expect(await write(asking, ofPrimary.SecretID)).toBe(expected);
+    expect(await write(asking, ofPrimary.SecretID)).toBe(403);
   });
 
   test("an event for another datacenter needs permission there", async () => {
@@ -193,8 +189,10 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
     );
     expect(stdout).toContain("Datacenters   ok        3 of 3 available\n");
     // Consul reports only the replication of ACLs, and its agents pass on no other report.
-    expect(stdout).toContain(
-      "Replication   ok        Only ACLs are checked in asking, replicating\n",
+    expect(stdout).toMatch(
+      primary === secondary
+        ? /^Replication {3}ok {8}(?!Only)/m
+        : "Replication   ok        Only ACLs are checked in asking, replicating\n",
     );
     expect(stdout).not.toContain("Peers");
     const remote = await status("-datacenter=asking");
@@ -230,10 +228,8 @@ function defineTests(primary: Implementation, secondary: Implementation): void {
       );
     }
     await serverOf("dc1").kill("SIGKILL");
-    if (secondary !== "consul-1.8") {
-      const madeUp = "99999999-2222-4333-8444-555555555555";
-      for (const send of [replicating, asking]) expect(await write(send, madeUp)).toBe(403);
-    }
+    const madeUp = "99999999-2222-4333-8444-555555555555";
+    for (const send of [replicating, asking]) expect(await write(send, madeUp)).toBe(403);
     // The last requests come after the cached token has expired.
     for (let waitedMs = 0; waitedMs < 2 * TOKEN_TTL_MS; waitedMs += TOKEN_TTL_MS / 4) {
       await sleep(TOKEN_TTL_MS / 4);

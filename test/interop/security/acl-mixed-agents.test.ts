@@ -1,4 +1,4 @@
-/** Client agents with ACLs and servers of the other implementation: tokens work on both sides. */
+/** Client agents with ACLs and servers of either program: tokens work on both sides. */
 import { beforeAll, describe, expect, test } from "vitest";
 import {
   eventually,
@@ -19,13 +19,15 @@ const RULES = [
   'node_prefix "" { policy = "read" }',
 ].join(" ");
 
-for (const consul of ["consul-1.8", "consul-1.16"] as const) {
-  const options = { tags: tagsOf(consul) };
-  describe(`a client agent of rollcall with a server of ${consul}`, options, () =>
-    defineTests("rollcall", consul),
-  );
-  describe(`a client agent of ${consul} with a server of rollcall`, options, () =>
-    defineTests(consul, "rollcall"),
+for (const [client, server] of [
+  ["rollcall", "rollcall"],
+  ["rollcall", "consul-1.16"],
+  ["consul-1.16", "rollcall"],
+] as const) {
+  describe(
+    `a client agent of ${client} with a server of ${server}`,
+    { tags: tagsOf(client, server) },
+    () => defineTests(client, server),
   );
 }
 
@@ -59,12 +61,6 @@ function defineTests(clientProgram: Implementation, serverProgram: Implementatio
     }
     client = cluster.addClient(clientProgram);
     await cluster.waitForLeader();
-    // A client of Consul starts in the mode for servers before version 1.4.
-    await eventually(
-      "the client knows the ACL mode of the servers",
-      () => statusOf("/v1/agent/self", TOKEN),
-      (status) => status === 200,
-    );
     return () => cluster[Symbol.asyncDispose]();
   });
 
@@ -113,8 +109,6 @@ function defineTests(clientProgram: Implementation, serverProgram: Implementatio
       (status) => status !== 200,
     );
     expect(await statusOf("/v1/agent/self", TOKEN)).toBe(200);
-    if (clientProgram !== "consul-1.8") {
-      expect(await statusOf("/v1/agent/self", UNKNOWN.replace("9", "8"))).toBe(403);
-    }
+    expect(await statusOf("/v1/agent/self", UNKNOWN.replace("9", "8"))).toBe(403);
   });
 }

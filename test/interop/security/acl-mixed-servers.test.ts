@@ -1,17 +1,17 @@
 /**
- * Access control in one cluster of Consul and Rollcall servers: with either as the leader, tokens
- * that any server creates work on all, and an anonymous request gets the same response from all. A
- * snapshot of that cluster keeps its tokens in a new one.
- *
- * @module-tag consul-1_8
+ * Access control in a cluster of three servers, one of which may run Consul: with either program as
+ * the leader, tokens that any server creates work on all, and an anonymous request gets the same
+ * response from all. A snapshot of that cluster keeps its tokens in a new one.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {
   eventually,
   fetchRaftServers,
   startCluster,
+  tagsOf,
   type AgentProcess,
   type Cluster,
+  type Implementation,
 } from "../harness/index.ts";
 import { MANAGEMENT, sendWithToken as send, waitForAcls } from "./send-with-token.ts";
 
@@ -84,37 +84,36 @@ async function createToken(host: AgentProcess, name: string): Promise<CreatedTok
   return token.json() as CreatedToken;
 }
 
-describe("one Consul and two Rollcall servers with default deny", () => {
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
+  describe(
+    `one server of ${implementation} and two of rollcall, with default deny`,
+    { tags: tagsOf(implementation) },
+    () => defineTests(implementation),
+  );
+}
+
+function defineTests(implementation: Implementation): void {
   let cluster: Cluster;
-  let consul: AgentProcess;
+  let first: AgentProcess;
 
   beforeAll(async () => {
     cluster = await startCluster({
-      servers: ["consul-1.8", "rollcall", "rollcall"],
-      // The leader stays on a busy machine, and a restarted server stays a voter.
-      flags: [
-        ACL,
-        "-hcl=performance { raft_multiplier = 5 } autopilot { cleanup_dead_servers = false }",
-      ],
+      servers: [implementation, "rollcall", "rollcall"],
+      // The leader stays on a busy machine.
+      flags: [ACL, "-hcl=performance { raft_multiplier = 5 }"],
       token: MANAGEMENT,
     });
-    consul = cluster.agent("s1");
+    first = cluster.agent("s1");
+    return () => cluster[Symbol.asyncDispose]();
   });
 
-  /** Consul 1.8.7 cannot transfer its leadership, so it is restarted. */
   async function makeLeader(wanted: AgentProcess): Promise<void> {
-    let leader = await cluster.waitForLeader();
-    if (leader === consul && wanted !== consul) {
-      await consul.kill("SIGKILL");
-      leader = await cluster.waitForLeader();
-      consul.start();
-      await cluster.waitForLeader();
-    }
+    const leader = await cluster.waitForLeader();
     await waitForAcls(...cluster.servers);
     if (leader === wanted) return;
     const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === wanted.name)?.ID;
     const path = `/v1/operator/raft/transfer-leader?id=${id}`;
-    // Each of these reads causes a heartbeat, which must not end the campaign of Consul 1.8.7.
+    // Each of these reads causes a heartbeat, which must not end the campaign of the next leader.
     const transferred = new AbortController();
     const read = () => leader.request("/v1/kv/a?consistent");
     const reading = (async () => {
@@ -122,7 +121,7 @@ describe("one Consul and two Rollcall servers with default deny", () => {
     })();
     await read();
     const response = await leader
-      .request(path, { method: "PUT" })
+      .request(path, { method: "POST" })
       .finally(() => transferred.abort());
     await reading;
     expect(response).toMatchObject({ status: 200 });
@@ -134,77 +133,77 @@ describe("one Consul and two Rollcall servers with default deny", () => {
     await waitForAcls(...cluster.servers);
   }
 
-  describe.each([
-    ["consul", "s1"],
-    ["rollcall", "s2"],
-  ])("while %s leads", (implementation, leaderName) => {
-    beforeAll(() => makeLeader(cluster.agent(leaderName)));
+  describe.each(implementation === "rollcall" ? ["s1"] : ["s1", "s2"])(
+    "while %s leads",
+    (leaderName) => {
+      beforeAll(() => makeLeader(cluster.agent(leaderName)));
 
-    test("tokens of every server work on all until they are deleted", async () => {
-      for (const creator of cluster.servers) {
-        const name = `${implementation}-${creator.name}`;
-        const { AccessorID, SecretID } = await createToken(creator, name);
-        const statusesOf = (path: string, write?: { readonly method: string }) =>
-          Promise.all(
-            cluster.servers.map(async (host) => (await send(host, path, SecretID, write)).status),
+      test("tokens of every server work on all until they are deleted", async () => {
+        for (const creator of cluster.servers) {
+          const name = `${leaderName}-${creator.name}`;
+          const { AccessorID, SecretID } = await createToken(creator, name);
+          const statusesOf = (path: string, write?: { readonly method: string }) =>
+            Promise.all(
+              cluster.servers.map(async (host) => (await send(host, path, SecretID, write)).status),
+            );
+          expect(await statusesOf(`/v1/kv/${name}/a`, { method: "PUT" })).toEqual([200, 200, 200]);
+          expect(await statusesOf("/v1/kv/other", { method: "PUT" })).toEqual([403, 403, 403]);
+          await eventually(
+            "stale reads know the token",
+            () => statusesOf(`/v1/kv/${name}/a?stale`),
+            (statuses) => statuses.every((status) => status === 200),
           );
-        expect(await statusesOf(`/v1/kv/${name}/a`, { method: "PUT" })).toEqual([200, 200, 200]);
-        expect(await statusesOf("/v1/kv/other", { method: "PUT" })).toEqual([403, 403, 403]);
-        await eventually(
-          "stale reads know the token",
-          () => statusesOf(`/v1/kv/${name}/a?stale`),
-          (statuses) => statuses.every((status) => status === 200),
-        );
-        const path = `/v1/acl/token/${AccessorID}`;
-        expect((await send(creator, path, MANAGEMENT, { method: "DELETE" })).status).toBe(200);
-        expect(await statusesOf(`/v1/kv/${name}/a`)).toEqual([403, 403, 403]);
-        await eventually(
-          "stale reads know of the deletion",
-          () => statusesOf(`/v1/kv/${name}/a?stale`),
-          (statuses) => statuses.every((status) => status === 403),
-        );
-      }
-      const [expected, ...others] = await Promise.all(cluster.servers.map(anonymousResponses));
-      for (const responses of others) expect(responses).toEqual(expected);
-    });
-
-    test("followers save and restore snapshots with a management token only", async () => {
-      const leader = await cluster.waitForLeader();
-      const name = `${implementation}-snapshots`;
-      const { SecretID } = await createToken(leader, name);
-      const path = `/v1/kv/${name}/a`;
-      const write = (body: string) => send(leader, path, SecretID, { method: "PUT", body });
-      const read = async () => (await send(leader, `${path}?raw`, SecretID)).body;
-      for (const follower of cluster.servers.filter((server) => server !== leader)) {
-        await write("saved");
-        expect((await saveSnapshot(follower, SecretID)).status).toBe(403);
-        const saved = await saveSnapshot(follower, MANAGEMENT);
-        expect(saved.status).toBe(200);
-        const archive = await saved.arrayBuffer();
-        await write("later");
-        expect((await restoreSnapshot(follower, SecretID, archive)).status).toBe(403);
-        // Consul resets a connection with an unread archive, which can truncate its refusal.
-        for (let left = follower === consul ? 0 : 50; left > 0; left -= 1) {
-          const refusal = await restoreSnapshot(follower, SecretID, new ArrayBuffer(100_000));
-          expect(refusal.status, await refusal.text()).toBe(403);
+          const path = `/v1/acl/token/${AccessorID}`;
+          expect((await send(creator, path, MANAGEMENT, { method: "DELETE" })).status).toBe(200);
+          expect(await statusesOf(`/v1/kv/${name}/a`)).toEqual([403, 403, 403]);
+          await eventually(
+            "stale reads know of the deletion",
+            () => statusesOf(`/v1/kv/${name}/a?stale`),
+            (statuses) => statuses.every((status) => status === 403),
+          );
         }
-        expect(await read()).toBe('"later"');
-        expect((await restoreSnapshot(follower, MANAGEMENT, archive)).status).toBe(200);
-        expect(await read()).toBe('"saved"');
-      }
-    });
-  });
+        const [expected, ...others] = await Promise.all(cluster.servers.map(anonymousResponses));
+        for (const responses of others) expect(responses).toEqual(expected);
+      });
 
-  test("a snapshot that Consul saved keeps its tokens in a new cluster", async () => {
-    const { AccessorID, SecretID } = await createToken(consul, "kept");
-    await send(consul, "/v1/kv/kept/a", SecretID, { method: "PUT", body: 1 });
+      test("followers save and restore snapshots with a management token only", async () => {
+        const leader = await cluster.waitForLeader();
+        const name = `${leaderName}-snapshots`;
+        const { SecretID } = await createToken(leader, name);
+        const path = `/v1/kv/${name}/a`;
+        const write = (body: string) => send(leader, path, SecretID, { method: "PUT", body });
+        const read = async () => (await send(leader, `${path}?raw`, SecretID)).body;
+        for (const follower of cluster.servers.filter((server) => server !== leader)) {
+          await write("saved");
+          expect((await saveSnapshot(follower, SecretID)).status).toBe(403);
+          const saved = await saveSnapshot(follower, MANAGEMENT);
+          expect(saved.status).toBe(200);
+          const archive = await saved.arrayBuffer();
+          await write("later");
+          expect((await restoreSnapshot(follower, SecretID, archive)).status).toBe(403);
+          // Consul resets a connection with an unread archive, which can truncate its refusal.
+          for (let left = follower.implementation === "rollcall" ? 50 : 0; left > 0; left -= 1) {
+            const refusal = await restoreSnapshot(follower, SecretID, new ArrayBuffer(100_000));
+            expect(refusal.status, await refusal.text()).toBe(403);
+          }
+          expect(await read()).toBe('"later"');
+          expect((await restoreSnapshot(follower, MANAGEMENT, archive)).status).toBe(200);
+          expect(await read()).toBe('"saved"');
+        }
+      });
+    },
+  );
+
+  test("a snapshot that s1 saved keeps its tokens in a new cluster", async () => {
+    const { AccessorID, SecretID } = await createToken(first, "kept");
+    await send(first, "/v1/kv/kept/a", SecretID, { method: "PUT", body: 1 });
     await using newCluster = await startCluster({
       servers: [{ name: "restored" }],
       flags: [ACL],
     });
     const restored = newCluster.agent("restored");
     await waitForAcls(restored);
-    const saved = await saveSnapshot(consul, MANAGEMENT);
+    const saved = await saveSnapshot(first, MANAGEMENT);
     expect(saved.status).toBe(200);
     const archive = await saved.arrayBuffer();
     const response = await restoreSnapshot(restored, MANAGEMENT, archive);
@@ -213,8 +212,8 @@ describe("one Consul and two Rollcall servers with default deny", () => {
     expect((await send(restored, "/v1/kv/other", SecretID)).status).toBe(403);
     const read = async (host: AgentProcess): Promise<unknown> =>
       (await send(host, `/v1/acl/token/${AccessorID}`, MANAGEMENT)).json();
-    expect(await read(restored)).toEqual(await read(consul));
-    const [expected, found] = await Promise.all([consul, restored].map(anonymousResponses));
+    expect(await read(restored)).toEqual(await read(first));
+    const [expected, found] = await Promise.all([first, restored].map(anonymousResponses));
     expect(found).toEqual(expected);
   });
-});
+}

@@ -20,10 +20,8 @@ import { MANAGEMENT, sendWithToken, waitForAcls } from "./send-with-token.ts";
 
 const GOSSIP_KEY = Buffer.alloc(32, 7).toString("base64");
 
-type Product = "consul" | "rollcall";
 /** The program of the leader, then that of the client. */
-const PAIRS = ["consul consul", "consul rollcall", "rollcall consul", "rollcall rollcall"] as const;
-type Pair = (typeof PAIRS)[number];
+type Pair = `${Implementation} ${Implementation}`;
 
 const issuer = generateKeyPairSync("ec", { namedCurve: "P-256" });
 const publicKey = issuer.publicKey.export({ type: "spki", format: "pem" }).toString();
@@ -38,19 +36,20 @@ function introToken(node: string): string {
   return `${signed}.${sign("sha256", Buffer.from(signed), key).toString("base64url")}`;
 }
 
-const programsOf = (pair: Pair) => pair.split(" ") as [Product, Product];
-const nodeOf = (pair: Pair): string => pair.replace(" ", "-");
+const programsOf = (pair: Pair) => pair.split(" ") as [Implementation, Implementation];
+const nodeOf = (pair: Pair): string => pair.replaceAll(/[ .]/g, "-");
 
-for (const consul of ["consul-1.8", "consul-1.16"] as const) {
-  describe(`with ${consul}`, { tags: tagsOf("consul-1.8", consul) }, () =>
-    defineTests({ consul, rollcall: "rollcall" }),
-  );
+for (const other of ["rollcall", "consul-1.16"] as const) {
+  describe(`rollcall with ${other}`, { tags: tagsOf(other) }, () => defineTests(other));
 }
 
-function defineTests(programs: Readonly<Record<Product, Implementation>>): void {
+function defineTests(other: Implementation): void {
+  const programs = [...new Set([other, "rollcall"] as const)];
+  const pairs = programs.flatMap((leader) => programs.map((one): Pair => `${leader} ${one}`));
+  const otherOf = (program: Implementation) => (program === other ? "rollcall" : other);
   const certificates = new Certificates();
-  /** By the program of the leader, s1. The other server runs the other program, if it can. */
-  let clusters: Readonly<Record<Product, Cluster>>;
+  /** By the program of the leader, s1. The other server runs the other program. */
+  let clusters: Readonly<Record<Implementation, Cluster>>;
   let clients: Readonly<Record<Pair, AgentProcess>>;
 
   const clientFlags = (server: AgentProcess, address: string, token: string): string[] => [
@@ -67,7 +66,7 @@ function defineTests(programs: Readonly<Record<Product, Implementation>>): void 
     const [leader, client] = programsOf(pair);
     const [name, address] = [nodeOf(pair), nextAddress()];
     const flags = clientFlags(clusters[leader].agent("s2"), address, introToken(name));
-    return new AgentProcess("client", { name, address, implementation: programs[client], flags });
+    return new AgentProcess("client", { name, address, implementation: client, flags });
   }
 
   beforeAll(async () => {
@@ -92,17 +91,13 @@ ${publicKey}PEM
     } } }`;
     // The first server stays the leader on a busy machine.
     const flags = [`-hcl=${hcl}`, "-hcl=performance { raft_multiplier = 5 }"];
-    const start = (...servers: Implementation[]) =>
-      new Cluster({ servers, flags, bootstrap: "first" });
-    clusters = {
-      consul: start(programs.consul, programs.rollcall),
-      // A first leader with Rollcall uses features that exclude a server of Consul 1.8.
-      rollcall: start("rollcall", programs.consul === "consul-1.8" ? "rollcall" : programs.consul),
-    };
+    const start = (leader: Implementation) =>
+      new Cluster({ servers: [leader, otherOf(leader)], flags, bootstrap: "first" });
+    clusters = Object.fromEntries(programs.map((one) => [one, start(one)])) as typeof clusters;
     // Clients wait longer after each failed attempt.
     const servers = Object.values(clusters).flatMap(({ agents }) => agents);
     await waitForAcls(...servers);
-    clients = Object.fromEntries(PAIRS.map((pair) => [pair, startClient(pair)])) as typeof clients;
+    clients = Object.fromEntries(pairs.map((pair) => [pair, startClient(pair)])) as typeof clients;
     return () =>
       Promise.all([...servers, ...Object.values(clients)].map((agent) => agent.kill("SIGKILL")));
   });
@@ -120,7 +115,7 @@ ${publicKey}PEM
     return JSON.parse(body) as object;
   }
 
-  test.each(PAIRS)(
+  test.each(pairs)(
     "%s: the leader of the first program configures a client of the second",
     async (pair) => {
       const leader = clusters[programsOf(pair)[0]].agent("s1");
@@ -134,16 +129,13 @@ ${publicKey}PEM
         DebugConfig: { ACLsEnabled: true },
         Stats: { serf_lan: { encrypted: "true" } },
       });
-      // The versions have these fields at different places.
+      // The programs have these fields at different places.
       expect(JSON.stringify(described)).toContain('"ACLDefaultPolicy":"deny"');
       expect(JSON.stringify(described)).toContain('"VerifyServerHostname":true');
     },
   );
 
-  test.each([
-    ["consul", "rollcall"],
-    ["rollcall", "consul"],
-  ] as const)(
+  test.each(programs.map((one) => [one, otherOf(one)] as const))(
     "the configuration that %s has stored is valid for %s, without a valid JWT",
     async (before, after) => {
       const pair: Pair = `rollcall ${before}`;
@@ -153,12 +145,12 @@ ${publicKey}PEM
       const file = "auto-config.json";
       copyFileSync(join(client.dataDirectory, file), join(dataDirectory, file));
       const flags = clientFlags(clusters.rollcall.agent("s2"), client.address, "none");
-      client.start({ implementation: programs[after], dataDirectory, flags });
+      client.start({ implementation: after, dataDirectory, flags });
       expect(await describeClient(pair)).toMatchObject({ DebugConfig: { ACLsEnabled: true } });
     },
   );
 
-  test("both programs refuse the token of another node with the same text", async () => {
+  test("all leaders refuse the token of another node with the same text", async () => {
     const refusal = "Permission denied: Failed JWT claim assertion";
     for (const cluster of Object.values(clusters)) {
       const address = nextAddress();

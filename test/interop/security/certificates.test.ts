@@ -1,13 +1,19 @@
 /**
  * `rollcall tls` beside `consul tls`: the same output, files and certificates.
  *
- * @module-tag consul-1_8
  * @module-tag openssl
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { createDirectory, ROLLCALL, run, type CommandResult } from "../harness/index.ts";
+import {
+  createDirectory,
+  PROGRAMS,
+  ROLLCALL,
+  run,
+  tagsOf,
+  type CommandResult,
+} from "../harness/index.ts";
 
 const runIn = (directory: string, argv: readonly string[]): Promise<CommandResult> =>
   run(["sh", "-c", 'cd "$0" && exec "$@"', directory, ...argv]);
@@ -56,44 +62,53 @@ const COMMANDS = [
   "cert create",
 ];
 
-test("certificates, files and output are the same as those of consul tls", async () => {
-  const consul = await runAll("consul", COMMANDS);
-  const rollcall = await runAll(ROLLCALL, COMMANDS);
-  const withoutTimes = ({ results }: typeof consul) =>
-    results.map((result) => ({
-      ...result,
-      stderr: result.stderr.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, inDays),
-    }));
-  const [ours, theirs] = [withoutTimes(rollcall), withoutTimes(consul)];
-  for (const [i, command] of COMMANDS.entries()) {
-    expect(ours[i], `${command}: ${JSON.stringify([ours[i], theirs[i]])}`).toEqual(theirs[i]);
-  }
-  expect(Object.keys(consul.certificates)).toHaveLength(16);
-  expect(rollcall.certificates).toEqual(consul.certificates);
+test(
+  "certificates, files and output are the same as those of consul tls",
+  { tags: tagsOf("consul-1.16") },
+  async () => {
+    const consul = await runAll(PROGRAMS["consul-1.16"], COMMANDS);
+    const rollcall = await runAll(ROLLCALL, COMMANDS);
+    const withoutTimes = ({ results }: typeof consul) =>
+      results.map((result) => ({
+        ...result,
+        stderr: result.stderr.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, inDays),
+      }));
+    const [ours, theirs] = [withoutTimes(rollcall), withoutTimes(consul)];
+    for (const [i, command] of COMMANDS.entries()) {
+      expect(ours[i], `${command}: ${JSON.stringify([ours[i], theirs[i]])}`).toEqual(theirs[i]);
+    }
+    expect(Object.keys(consul.certificates)).toHaveLength(16);
+    expect(rollcall.certificates).toEqual(consul.certificates);
 
-  // Unlike those of Consul 1.8, private keys are readable by their owner only.
-  const modes = Object.keys(rollcall.certificates).map((file) => [
-    file.endsWith("-key.pem"),
-    (statSync(join(rollcall.directory, file)).mode & 0o777).toString(8),
-  ]);
-  expect(new Set(modes.map(String))).toEqual(new Set(["true,600", "false,644"]));
-});
+    // Private keys are readable by their owner only.
+    const modes = Object.keys(rollcall.certificates).map((file) => [
+      file.endsWith("-key.pem"),
+      (statSync(join(rollcall.directory, file)).mode & 0o777).toString(8),
+    ]);
+    expect(new Set(modes.map(String))).toEqual(new Set(["true,600", "false,644"]));
+  },
+);
 
-test("each program signs with the authority of the other, and OpenSSL verifies the result", async () => {
-  for (const [authority, program] of [
-    ["consul", ROLLCALL],
-    [ROLLCALL, "consul"],
-  ] as const) {
-    const { directory } = await runAll(authority, ["ca create"]);
-    const { stderr, stdout } = await runIn(directory, [program, ...CREATE_SERVER]);
-    expect(stderr).toBe("");
-    const certificate = /Saved (\S*-\d+\.pem)/.exec(stdout)?.[1] ?? "";
-    const verify = ["openssl", "verify", "-x509_strict", "-purpose", "sslserver"];
-    const names = ["-verify_hostname", "server.dc1.consul", "-CAfile", "consul-agent-ca.pem"];
-    expect(await runIn(directory, [...verify, ...names, certificate])).toMatchObject({
-      code: 0,
-      stdout: `${certificate}: OK\n`,
-    });
-  }
-});
-const CREATE_SERVER = ["tls", "cert", "create", "-server"];
+for (const [authority, program] of [
+  ["rollcall", "rollcall"],
+  ["consul-1.16", "rollcall"],
+  ["rollcall", "consul-1.16"],
+] as const) {
+  test(
+    `${program} signs with the authority of ${authority}, and OpenSSL verifies the result`,
+    { tags: tagsOf(authority, program) },
+    async () => {
+      const { directory } = await runAll(PROGRAMS[authority], ["ca create"]);
+      const create = [PROGRAMS[program], "tls", "cert", "create", "-server"];
+      const { stderr, stdout } = await runIn(directory, create);
+      expect(stderr).toBe("");
+      const certificate = /Saved (\S*-\d+\.pem)/.exec(stdout)?.[1] ?? "";
+      const verify = ["openssl", "verify", "-x509_strict", "-purpose", "sslserver"];
+      const names = ["-verify_hostname", "server.dc1.consul", "-CAfile", "consul-agent-ca.pem"];
+      expect(await runIn(directory, [...verify, ...names, certificate])).toMatchObject({
+        code: 0,
+        stdout: `${certificate}: OK\n`,
+      });
+    },
+  );
+}

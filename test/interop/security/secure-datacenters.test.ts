@@ -3,7 +3,6 @@
  * that deny. The secondary one has a server of each program, and a client of each that gets its
  * certificate through `auto_encrypt`.
  *
- * @module-tag consul-1_8
  * @module-tag consul-1_16
  */
 import { generateKeyPairSync, sign, type X509Certificate } from "node:crypto";

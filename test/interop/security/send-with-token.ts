@@ -25,10 +25,7 @@ export function sendWithToken(
   });
 }
 
-/**
- * Waits until the leader has created the management token. Consul 1.8 also starts in its mode for
- * servers before version 1.4.
- */
+/** Waits until the leader has created the management token. */
 export async function waitForAcls(...agents: readonly AgentProcess[]): Promise<void> {
   for (const agent of agents) {
     await eventually(

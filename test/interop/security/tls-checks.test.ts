@@ -1,16 +1,14 @@
 /**
  * HTTPS checks of both programs have the same results, and use the agent's certificates only if
  * `enable_agent_tls_for_checks` is set.
- *
- * @module-tag consul-1_8
  */
 import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { pem, testFile } from "../../../src/tls/testkit.ts";
-import { eventually, startDevAgent, type AgentProcess } from "../harness/index.ts";
+import { eventually, startDevAgent, tagsOf, type AgentProcess } from "../harness/index.ts";
 
 const FOR_CHECKS = "enable_agent_tls_for_checks = true";
 
@@ -48,23 +46,31 @@ async function outputOf(agent: AgentProcess, TLSSkipVerify: boolean): Promise<st
   return Output;
 }
 
-const VALID_NAMES = "server.dc1.consul, localhost";
-test.each<[settings: string, TLSSkipVerify: boolean, output: string]>([
-  ["", false, "x509: certificate signed by unknown authority"],
-  ["", true, "name localhost, client unknown"],
-  [FOR_CHECKS, false, `x509: certificate is valid for ${VALID_NAMES}, not n1`],
-  [FOR_CHECKS, true, "name n1, client client.dc1.consul"],
+const REFUSED = 'Get "URL": tls: failed to verify certificate: x509: certificate';
+const PASSED = "HTTP GET URL: 200 OK Output:";
+const CASES: readonly [settings: string, TLSSkipVerify: boolean, output: string][] = [
+  ["", false, `${REFUSED} signed by unknown authority`],
+  ["", true, `${PASSED} name localhost, client unknown`],
+  [FOR_CHECKS, false, `${REFUSED} is valid for server.dc1.consul, localhost, not n1`],
+  [FOR_CHECKS, true, `${PASSED} name n1, client client.dc1.consul`],
   [
     `${FOR_CHECKS} server_name = "server.dc1.consul"`,
     false,
-    "name server.dc1.consul, client client.dc1.consul",
+    `${PASSED} name server.dc1.consul, client client.dc1.consul`,
   ],
-])("an HTTPS check with '%s' and TLSSkipVerify %s: %s", async (settings, skipsVerify, output) => {
-  const files = `ca_file = "${testFile("ca.pem")}" cert_file = "${testFile("client.pem")}" key_file = "${testFile("client.key")}"`;
-  const options = { name: "n1", flags: [`-hcl=${files} ${settings}`] };
-  await using consul = await startDevAgent({ ...options, implementation: "consul-1.8" });
-  await using rollcall = await startDevAgent(options);
-  const expected = await outputOf(consul, skipsVerify);
-  expect(expected).toContain(output);
-  expect(await outputOf(rollcall, skipsVerify)).toBe(expected);
-});
+];
+
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
+  describe(`an HTTPS check of ${implementation}`, { tags: tagsOf(implementation) }, () => {
+    test.each(CASES)(
+      "with '%s' and TLSSkipVerify %s: %s",
+      async (settings, skipsVerify, output) => {
+        const files = `ca_file = "${testFile("ca.pem")}" cert_file = "${testFile("client.pem")}" key_file = "${testFile("client.key")}"`;
+        // With a certificate, Consul refuses the plaintext gRPC port of development mode.
+        const flags = [`-hcl=${files} ${settings}`, "-grpc-port=-1"];
+        await using agent = await startDevAgent({ implementation, name: "n1", flags });
+        expect(await outputOf(agent, skipsVerify)).toBe(output.replace("URL", url()));
+      },
+    );
+  });
+}

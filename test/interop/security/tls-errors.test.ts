@@ -1,15 +1,14 @@
 /**
  * Client agents with wrong TLS settings: one log line of a Rollcall agent names the cause, the
  * address of the other side, and what to change, whether the agent is the server or the client. The
- * other side is Consul.
- *
- * @module-tag consul-1_8
+ * other side is Rollcall or Consul.
  */
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { testFile } from "../../../src/tls/testkit.ts";
 import {
   eventually,
   startCluster,
+  tagsOf,
   type AgentProcess,
   type Cluster,
   type Implementation,
@@ -31,6 +30,9 @@ interface Cause {
 }
 const REFUSED =
   /(bad certificate"|client closed .*) advice="the other side may not accept this agent's certificate/;
+/** Replaces `REFUSED` if the client runs Rollcall, because Node closes without an alert. */
+const REFUSED_WITHOUT_ALERT =
+  /error=EOF advice="the other side closed the connection: check its log/;
 const CLOSED = /with a certificate before its first reply.* advice="the other side may not accept/;
 const CAUSES: readonly Cause[] = [
   {
@@ -80,25 +82,6 @@ const CAUSES: readonly Cause[] = [
 /** Agents log equal failures again after a minute. */
 const QUIET_MS = 59_000;
 
-/** By the program of the server, then its certificate. */
-const clusters = new Map<string, Cluster>();
-
-const clusterOf = (server: Implementation, cause: Cause): Cluster =>
-  clusters.get(`${server} ${cause.server ?? "server"}`) as Cluster;
-
-beforeAll(async () => {
-  const start = async (server: Implementation, name: string): Promise<void> => {
-    const hcl = `${ca("ca")} ${certificate(name)} verify_incoming = true ${OUTGOING} limits { rpc_handshake_timeout = "1h" }`;
-    clusters.set(
-      `${server} ${name}`,
-      await startCluster({ servers: [server], serverFlags: [`-hcl=${hcl}`] }),
-    );
-  };
-  await Promise.all(
-    ["server", "expired"].flatMap((name) => [start("consul-1.8", name), start("rollcall", name)]),
-  );
-});
-
 /**
  * Waits until an agent warns about a peer. Returns that line, and those that follow within
  * `QUIET_MS`.
@@ -115,19 +98,50 @@ async function waitForWarnings(agent: AgentProcess, peer: string): Promise<reado
   return lines.filter((line) => timeOf(line) < timeOf(lines[0]) + QUIET_MS);
 }
 
-test.concurrent.each(CAUSES)("$name: the server and the client log it once", async (cause) => {
-  const [ofConsul, ofRollcall] = [clusterOf("consul-1.8", cause), clusterOf("rollcall", cause)];
-  const flags = [`-hcl=${cause.settings}`];
-  const consulClient = ofRollcall.addClient({ implementation: "consul-1.8", flags });
-  const rollcallClient = ofConsul.addClient({ flags });
-  const [byServer, byClient] = cause.logs;
-  for (const [agent, client, peer, expected] of [
-    [ofRollcall.agent("s1"), consulClient, consulClient.address, byServer],
-    [rollcallClient, rollcallClient, `${ofConsul.agent("s1").address}:8300`, byClient],
-  ] as const) {
-    await waitForWarnings(agent, peer);
-    // One more failed call must add no line.
-    expect((await client.request("/v1/catalog/nodes")).status).toBe(500);
-    expect(await waitForWarnings(agent, peer)).toEqual([expect.stringMatching(expected)]);
-  }
-});
+for (const other of ["rollcall", "consul-1.16"] as const) {
+  describe(`the other side is ${other}`, { tags: tagsOf(other) }, () => defineTests(other));
+}
+
+function defineTests(other: Implementation): void {
+  /** By the program of the server, then its certificate. */
+  const clusters = new Map<string, Cluster>();
+
+  const clusterOf = (server: Implementation, cause: Cause): Cluster =>
+    clusters.get(`${server} ${cause.server ?? "server"}`) as Cluster;
+
+  beforeAll(async () => {
+    const start = async (server: Implementation, name: string): Promise<void> => {
+      const hcl = `${ca("ca")} ${certificate(name)} verify_incoming = true ${OUTGOING} limits { rpc_handshake_timeout = "1h" }`;
+      clusters.set(
+        `${server} ${name}`,
+        await startCluster({ servers: [server], serverFlags: [`-hcl=${hcl}`] }),
+      );
+    };
+    const servers = [...new Set([other, "rollcall"] as const)];
+    await Promise.all(
+      servers.flatMap((server) => [start(server, "server"), start(server, "expired")]),
+    );
+    return () => Promise.all([...clusters.values()].map((one) => one[Symbol.asyncDispose]()));
+  });
+
+  test.concurrent.each(CAUSES)("$name: the server and the client log it once", async (cause) => {
+    const [ofOther, ofRollcall] = [clusterOf(other, cause), clusterOf("rollcall", cause)];
+    const flags = [`-hcl=${cause.settings}`];
+    const rollcallClient = ofOther.addClient({ flags });
+    const otherClient =
+      other === "rollcall"
+        ? rollcallClient
+        : ofRollcall.addClient({ implementation: other, flags });
+    const [logged, byClient] = cause.logs;
+    const byServer = logged === REFUSED && other === "rollcall" ? REFUSED_WITHOUT_ALERT : logged;
+    for (const [agent, client, peer, expected] of [
+      [ofRollcall.agent("s1"), otherClient, `${otherClient.address}:`, byServer],
+      [rollcallClient, rollcallClient, `${ofOther.agent("s1").address}:8300`, byClient],
+    ] as const) {
+      await waitForWarnings(agent, peer);
+      // One more failed call must add no line.
+      expect((await client.request("/v1/catalog/nodes")).status).toBe(500);
+      expect(await waitForWarnings(agent, peer)).toEqual([expect.stringMatching(expected)]);
+    }
+  });
+}

@@ -1,14 +1,11 @@
 /**
  * Servers of both programs with every combination of TLS settings: which connections they accept on
- * the ports 8300 and 8501, and which of them a client agent can call. The expected results are
- * those of Consul 1.8.7.
- *
- * @module-tag consul-1_8
+ * the ports 8300 and 8501, and which of them a client agent can call.
  */
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { loadConfig } from "../../../src/config/index.ts";
 import { testMemory } from "../../../src/limits/testkit.ts";
 import { noLogger } from "../../../src/platform/index.ts";
@@ -16,7 +13,7 @@ import { nodePlatform } from "../../../src/platform/node/index.ts";
 import { RpcPool } from "../../../src/rpc/index.ts";
 import { loadTls, TlsConfigurator } from "../../../src/tls/index.ts";
 import { pem, testFile } from "../../../src/tls/testkit.ts";
-import { nextAddress, startDevAgent } from "../harness/index.ts";
+import { startDevAgent, tagsOf } from "../harness/index.ts";
 
 const CA = `ca_file = "${testFile("ca.pem")}"`;
 const OTHER_CA = `ca_file = "${testFile("other-ca.pem")}"`;
@@ -30,19 +27,6 @@ const SETTINGS = [
   `${CA} ${certificate("server")}`,
   `${CA} ${certificate("server")} verify_incoming = true verify_outgoing = true`,
 ] as const;
-/** The addresses of the servers by program, in the same order. */
-const SERVERS = { consul: SETTINGS.map(nextAddress), rollcall: SETTINGS.map(nextAddress) } as const;
-
-beforeAll(async () => {
-  const limits = 'limits { https_handshake_timeout = "1h" rpc_handshake_timeout = "1h" }';
-  for (const [i, settings] of SETTINGS.entries()) {
-    const flags = [`-hcl=ports { https = 8501 } ${limits} ${settings}`];
-    await Promise.all([
-      startDevAgent({ implementation: "consul-1.8", address: SERVERS.consul[i] as string, flags }),
-      startDevAgent({ address: SERVERS.rollcall[i] as string, flags }),
-    ]);
-  }
-});
 
 /** Calls a server as an agent with these settings does. */
 async function ping(hcl: string, address: string): Promise<string> {
@@ -81,7 +65,7 @@ const CLOSED = expect.stringMatching(
 const NO_CERTIFICATE = "rpc error getting client: remote error: tls: unrecognized name";
 const UNKNOWN_CA = "rpc error getting client: x509: certificate signed by unknown authority";
 
-test.each<[settings: string, expected: readonly string[]]>([
+const CALLS: readonly [settings: string, expected: readonly string[]][] = [
   ["", ["works", "works", "works", CLOSED]],
   ["CA", ["works", "works", "works", CLOSED]],
   ["CA CERTIFICATE", ["works", "works", "works", CLOSED]],
@@ -90,15 +74,7 @@ test.each<[settings: string, expected: readonly string[]]>([
   ["CA CERTIFICATE verify_outgoing = true", [NO_CERTIFICATE, "works", "works", "works"]],
   ["CA CERTIFICATE verify_server_hostname = true", [NO_CERTIFICATE, "works", "works", "works"]],
   ["OTHER_CA verify_outgoing = true", [NO_CERTIFICATE, UNKNOWN_CA, UNKNOWN_CA, UNKNOWN_CA]],
-])("a client agent with '%s' calls the servers", async (settings, expected) => {
-  const hcl = settings
-    .replace(/^CA/, CA)
-    .replace(/^OTHER_CA/, OTHER_CA)
-    .replace("CERTIFICATE", certificate("client"));
-  for (const servers of Object.values(SERVERS)) {
-    expect(await Promise.all(servers.map((address) => ping(hcl, address)))).toEqual(expected);
-  }
-});
+];
 
 interface Attempt {
   readonly port: number;
@@ -141,7 +117,7 @@ const stranger = { tls: { cert: pem("other.pem"), key: pem("other.key") } };
 const old = { tls: { maxVersion: "TLSv1.1", ciphers: "DEFAULT:@SECLEVEL=0" } } as const;
 const all = (response: string): readonly string[] => SETTINGS.map(() => response);
 
-test.each<[connection: string, attempt: Attempt, responses: readonly string[]]>([
+const ATTEMPTS: readonly [connection: string, attempt: Attempt, responses: readonly string[]][] = [
   ["RPC", rpc, [PONG, PONG, PONG, "refused"]],
   ["RPC with TLS", rpcTls, ["refused", PONG, PONG, "refused"]],
   ["RPC with a certificate", { ...rpcTls, ...client }, ["refused", PONG, PONG, PONG]],
@@ -156,10 +132,36 @@ test.each<[connection: string, attempt: Attempt, responses: readonly string[]]>(
   ["HTTP on the HTTPS port", { port: 8501, text: GET }, all(BAD_REQUEST)],
   ["HTTPS on the HTTP port", { ...https, port: 8500 }, all("refused")],
   ["HTTP", { port: 8500, text: GET }, all(OK)],
-])("%s: the servers respond as expected", async (_, attempt, responses) => {
-  const received = Object.values(SERVERS).map((servers) =>
-    Promise.all(servers.map((address) => responseTo(address, attempt))),
-  );
-  const [consul, rollcall] = await Promise.all(received);
-  expect({ consul, rollcall }).toEqual({ consul: responses, rollcall: responses });
-});
+];
+
+for (const implementation of ["rollcall", "consul-1.16"] as const) {
+  describe(`servers of ${implementation}`, { tags: tagsOf(implementation) }, () => {
+    /** Their addresses, in the order of `SETTINGS`. */
+    let servers: readonly string[];
+
+    beforeAll(async () => {
+      const limits = 'limits { https_handshake_timeout = "1h" rpc_handshake_timeout = "1h" }';
+      // With peering, a Consul server without `cert_file` presents its certificate for peers on
+      // all ports.
+      const common = `ports { https = 8501 grpc = -1 } peering { enabled = false } ${limits}`;
+      const agents = await Promise.all(
+        SETTINGS.map((one) => startDevAgent({ implementation, flags: [`-hcl=${common} ${one}`] })),
+      );
+      servers = agents.map(({ address }) => address);
+      return () => Promise.all(agents.map((agent) => agent.kill("SIGKILL")));
+    });
+
+    test.each(CALLS)("a client agent with '%s' calls them", async (settings, expected) => {
+      const hcl = settings
+        .replace(/^CA/, CA)
+        .replace(/^OTHER_CA/, OTHER_CA)
+        .replace("CERTIFICATE", certificate("client"));
+      expect(await Promise.all(servers.map((address) => ping(hcl, address)))).toEqual(expected);
+    });
+
+    test.each(ATTEMPTS)("%s: they respond as expected", async (_, attempt, responses) => {
+      const received = await Promise.all(servers.map((address) => responseTo(address, attempt)));
+      expect(received).toEqual(responses);
+    });
+  });
+}

@@ -64,8 +64,9 @@ const MODULES = {
   ],
   "mesh/proxy-config": ["mesh/discovery-chain", "model", "encoding/go", "errors"],
   "mesh/intentions": ["model", "encoding/go", "model/filter", "errors"],
-  forward: ["model", "encoding/go", ...BASE],
-  "mesh/proxy": ["forward", "mesh/csr", "tls", "model", "encoding/go", ...BASE],
+  api: ["model", "encoding/go", "errors"],
+  forward: ["api", "model", "encoding/go", ...BASE],
+  "mesh/proxy": ["api", "forward", "mesh/csr", "tls", "model", "encoding/go", ...BASE],
   "mesh/troubleshoot": [
     "mesh/api-gateway",
     "mesh/intentions",
@@ -296,9 +297,10 @@ const MODULES = {
   ],
   embed: ["agent", "config", ...BASE],
   "embed/testing": ["embed", "agent", "config", "model", "encoding/go", ...BASE],
-  run: ["status", "http-client", "model", "encoding/go", ...BASE],
+  run: ["api", "status", "http-client", "model", "encoding/go", ...BASE],
   demo: ["embed", "status", "model", ...BASE],
   cli: [
+    "api",
     "demo",
     "run",
     "forward",
@@ -444,9 +446,10 @@ module.exports = {
       to: { path: "^(src|client/src)/", pathNot: "^src/(errors|status|encoding/syntax)/index\\.ts$" },
     },
     {
-      name: "only-embedding-uses-the-client",
+      name: "commands-call-the-api-through-src-api",
       severity: "error",
-      comment: "Rollcall calls its own functions, not its HTTP API",
+      comment:
+        "The commands, run and forward use src/api, which takes only types from @rollcall/client. Embedding hands that client to apps",
       from: { path: "^src/", pathNot: ["^src/(demo|embed)/", "^src/index\\.ts$", "\\.(test|sim)\\.ts$"] },
       to: { path: "^client/|@rollcall/client", dependencyTypesNot: ["type-only"] },
     },

@@ -23,7 +23,7 @@ export interface Endpoints {
   "GET /v1/agent/self": {
     readonly query: {};
     readonly body: undefined;
-    readonly answer: Readonly<Record<string, unknown>> | null;
+    readonly answer: AgentSelf;
   };
   /** Get this agent's version. */
   "GET /v1/agent/version": {
@@ -2396,6 +2396,11 @@ export interface AclBootstrapResponse {
   readonly ModifyIndex: number;
 }
 
+export interface AgentACLSettings {
+  /** What applies if no rule matches: `allow` or `deny`. */
+  readonly ACLDefaultPolicy: string;
+}
+
 export interface AgentChange {
   /** The action for the node's agent to take: `start-maintenance`, `end-maintenance` or `deregister`. */
   readonly Action?: string;
@@ -2403,6 +2408,25 @@ export interface AgentChange {
   readonly ServiceID?: string;
   /** The reason for the maintenance, stored in the maintenance check's notes. */
   readonly Reason?: string;
+}
+
+export interface AgentDebugConfig {
+  /** The `acl.enabled` setting. */
+  readonly ACLsEnabled: boolean;
+  /** The settings for resolving tokens. */
+  readonly ACLResolverSettings: AgentACLSettings;
+  /** The `ports.dns` setting. */
+  readonly DNSPort: number;
+  /** The `domain` setting. */
+  readonly DNSDomain: string;
+  /** The addresses of the gRPC port without TLS. */
+  readonly GRPCAddrs: readonly string[] | null;
+  /** The addresses of the gRPC port with TLS. */
+  readonly GRPCTLSAddrs: readonly string[] | null;
+  /** The log settings. */
+  readonly Logging: AgentLogSettings;
+  /** The TLS settings of each protocol. */
+  readonly TLS: AgentTLSSettings;
 }
 
 export interface AgentExposePath {
@@ -2423,6 +2447,58 @@ export interface AgentLocality {
   readonly Region: string;
   /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
   readonly Zone: string;
+}
+
+export interface AgentLogSettings {
+  /** The `log_file` setting, or empty if the agent writes no file. */
+  readonly LogFilePath: string;
+}
+
+export interface AgentRPCTLSSettings {
+  /** Whether callers need a certificate. */
+  readonly VerifyIncoming: boolean;
+  /** Whether the agent connects with TLS. */
+  readonly VerifyOutgoing: boolean;
+}
+
+export interface AgentSelf {
+  /** The agent's identity. */
+  readonly Config: AgentSelfConfig;
+  /** All settings in effect, without secrets. Its fields can change in any release. */
+  readonly DebugConfig: AgentDebugConfig;
+  /** The network coordinate, or null if coordinates are disabled. */
+  readonly Coord: Coordinate | null;
+  /** The agent's record in the LAN gossip pool. */
+  readonly Member: Member;
+  /** The statistics that `rollcall info` prints. */
+  readonly Stats: Readonly<Record<string, Readonly<Record<string, string>> | null>> | null;
+  /** The node's metadata. */
+  readonly Meta: Readonly<Record<string, string>> | null;
+  /** The gRPC ports and the supported Envoy versions, if enabled. */
+  readonly xDS?: Readonly<Record<string, unknown>> | null;
+}
+
+export interface AgentSelfConfig {
+  /** The agent's datacenter. */
+  readonly Datacenter: string;
+  /** The name of the agent's node. */
+  readonly NodeName: string;
+  /** The ID of the agent's node. */
+  readonly NodeID: string;
+  /** Always empty. In Consul, this is the commit that the binary was built from. */
+  readonly Revision: string;
+  /** True for a server, and false for a client agent. */
+  readonly Server: boolean;
+  /** The Consul release whose API the agent implements. This isn't the Rollcall version. */
+  readonly Version: string;
+  /** The datacenter that owns ACLs and config entries. */
+  readonly PrimaryDatacenter: string;
+  /** The build date that the agent reports to clients, in RFC 3339 format. */
+  readonly BuildDate: string;
+  /** The `bind_addr` setting. */
+  readonly BindAddr: string;
+  /** The Rollcall version. A Consul agent omits it. */
+  readonly RollcallVersion: string;
 }
 
 export interface AgentService {
@@ -2554,6 +2630,11 @@ export interface AgentServiceInput {
   readonly Namespace?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
   readonly Partition?: string;
+}
+
+export interface AgentTLSSettings {
+  /** The settings for port 8300. */
+  readonly InternalRPC: AgentRPCTLSSettings;
 }
 
 export interface AgentToken {

@@ -45,7 +45,7 @@ function typeOf(name: string) {
 export function requireAclUndo({ Name, ID }: StateChange): void {
   typeOf(Name);
   if (ID) return;
-  const text = `the history has neither the ID nor the content of ${Name}; the leader and the agent must run Rollcall 1.2.0 or later to record and return them`;
+  const text = `the history has neither the ID nor the content of ${Name}, only its name`;
   throw new UndoError("withheld", text);
 }
 

@@ -9,10 +9,15 @@ import { endpointTypes } from "./endpoint-types.ts";
 import { grpcMethods, protoFiles } from "./grpc-methods.ts";
 import { apiPage } from "./reference-api.ts";
 import { regeneratePage } from "./reference-pages.ts";
+import { responseSchemas } from "./response-schemas.ts";
 import { settingsTypes } from "./settings-types.ts";
 
 test("the client's types match the HTTP routes", async () => {
   await expect(endpointTypes()).toMatchFileSnapshot("../../client/src/endpoints.ts");
+});
+
+test("the commands' response schemas match the HTTP routes", async () => {
+  await expect(responseSchemas()).toMatchFileSnapshot("../../src/api/responses.ts");
 });
 
 test("the client classifies errors as the agent does", async () => {

@@ -29,6 +29,13 @@ test.each([
     pattern: /(?<![\w.#])([\w.#]+) =\s+\1\s*\.then\(|= ([\w.#]+)\s*\.then\([^;]*;\s*\2 =/g,
   },
   {
+    rule: "a command decodes a response with its route's schema, through src/api",
+    paths:
+      /^src\/(?:cli\/(?!migrate\/|troubleshoot\/envoy-admin)|run\/|forward\/|mesh\/proxy\/)(?!.*testkit)/,
+    // Either a path without its method, or the parsing of a response's body.
+    pattern: /(?:path: |\()["`]\/v1\/|(?:JSON\.parse|decode\w*)\(.*(?:response\.body|\.text\(\))/g,
+  },
+  {
     rule: "validate… returns the problem; a function that throws it is named require…",
     paths: /./,
     pattern: new RegExp(

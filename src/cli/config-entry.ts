@@ -6,12 +6,8 @@ import { decodeConfigEntry } from "../mesh/config-entries/index.ts";
 import { parseHcl, toPlain } from "../encoding/hcl/index.ts";
 import {
   ENTRY_JSON,
-  type FieldSchema,
-  jsonDecoder,
   jsonEncoder,
-  list,
-  struct,
-  text,
+  type FieldSchema,
   type ConfigEntry,
   type ConfigEntryKind,
   type TSchema,
@@ -31,10 +27,6 @@ import { decodeWithLine } from "./base/unmarshal-json.ts";
 const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 const kindFlag = flag("text", "kind", "Kind of config entry, such as service-defaults.");
 const nameFlag = flag("text", "name", "Name of the config entry.");
-
-const decodeNames = jsonDecoder(list(struct("ConfigEntry", { Name: text() })), {
-  unknown: "ignore",
-});
 
 function requireFlag(flags: CommandFlags, name: "kind" | "name"): string {
   const value = flags.text(name);
@@ -63,7 +55,7 @@ const FIXED_NAMES: Readonly<Record<string, string>> = { mesh: "mesh", "proxy-def
 const nameOf = ({ Kind, Name }: Pick<ConfigEntry, "Kind" | "Name">): string =>
   FIXED_NAMES[Kind] ?? Name;
 
-/** Returns an entry as JSON, without the empty fields that Consul 1.8 would refuse. */
+/** Returns an entry as JSON, without the empty fields that an earlier version may not know. */
 function encodeEntry(entry: ConfigEntry): string {
   const schema = ENTRY_JSON[entry.Kind as ConfigEntryKind] as FieldSchema;
   const fields = Object.entries(schema.properties ?? {}).map(
@@ -101,12 +93,12 @@ Usage: rollcall config write [options] FILE
     const entry = await readEntry(path, context);
     const title = `${entry.Kind}/${nameOf(entry)}`;
     using api = await createApiClient(context);
-    const request = api.fetch("PUT", "/v1/config", {
-      query: flags.bool("cas") ? [["cas", String(flags.uint("modify-index"))]] : [],
+    const request = api.call("PUT /v1/config", {
+      query: { cas: flags.bool("cas") ? flags.uint("modify-index") : undefined },
       body: `${encodeEntry(entry)}\n`,
     });
     const isWritten = await prefixErrors(`Error writing config entry ${title}`, request);
-    if (isWritten.trim() !== "true") throw new Failure(`Config entry not updated: ${title}`);
+    if (!isWritten) throw new Failure(`Config entry not updated: ${title}`);
     stdout(`Config entry written: ${title}\n`);
     return 0;
   },
@@ -125,10 +117,12 @@ Usage: rollcall config read [options] -kind KIND -name NAME
     const { flags, stdout } = context;
     const [kind, name] = [requireFlag(flags, "kind"), requireFlag(flags, "name")];
     using api = await createApiClient(context);
-    const request = api.fetch("GET", `/v1/config/${kind}/${name}`);
-    const entry = await prefixErrors(`Error reading config entry ${kind}/${name}`, request);
     // Not decoded by a schema: servers of later versions have more kinds and fields.
-    const { Hash: _hash, ...fields } = JSON.parse(entry) as Record<string, unknown>;
+    const request = api
+      .request("GET /v1/config/:kindAndName", { path: `${kind}/${name}` })
+      .then((response) => response.json());
+    const entry = await prefixErrors(`Error reading config entry ${kind}/${name}`, request);
+    const fields = { ...entry, Hash: undefined };
     stdout(`${JSON.stringify(fields, undefined, 4)}\n`);
     return 0;
   },
@@ -154,11 +148,11 @@ Usage: rollcall config list [options] -kind KIND
   async run(context) {
     const { flags, stdout } = context;
     const kind = requireFlag(flags, "kind");
-    const query = flags.has("filter") ? ([["filter", flags.text("filter")]] as const) : [];
+    const query = { filter: flags.has("filter") ? flags.text("filter") : undefined };
     using api = await createApiClient(context);
     const entries = await prefixErrors(
       `Error listing config entries for kind "${kind}"`,
-      api.fetch("GET", `/v1/config/${kind}`, { query }).then(decodeNames),
+      api.call("GET /v1/config/:kind", { path: kind, query }),
     );
     for (const { Name } of entries ?? []) stdout(`${nameOf({ Kind: kind, Name })}\n`);
     return 0;
@@ -205,11 +199,12 @@ Usage: rollcall config delete [options] -kind KIND -name NAME
         ? `${requireFlag(flags, "kind")}/${requireFlag(flags, "name")}`
         : `${entry.Kind}/${nameOf(entry)}`;
     using api = await createApiClient(context);
-    const request = api.fetch("DELETE", `/v1/config/${title}`, {
-      query: isConditional ? [["cas", String(index)]] : [],
+    const request = api.call("DELETE /v1/config/:kindAndName", {
+      path: title,
+      query: { cas: isConditional ? index : undefined },
     });
     const isDeleted = await prefixErrors(`Error deleting config entry ${title}`, request);
-    if (isDeleted.trim() === "false") throw new Failure(`Config entry not deleted: ${title}`);
+    if (isDeleted === false) throw new Failure(`Config entry not deleted: ${title}`);
     stdout(`Config entry deleted: ${title}\n`);
     return 0;
   },

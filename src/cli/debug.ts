@@ -2,9 +2,9 @@
  * `rollcall debug`: records the state, metrics and logs of an agent in an archive, for
  * troubleshooting. The layout of the archive and the messages are those of `consul debug` 1.16.
  */
+import { requestOf } from "../api/index.ts";
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../encoding/go/index.ts";
-import { jsonDecoder, struct, text } from "../model/index.ts";
 import { listLogFiles, makeParentDirectory, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
@@ -121,18 +121,18 @@ async function run(context: CommandContext): Promise<number> {
       context.stderr(`==> ${name} is missing: ${messageOf(error)}\n`);
     }
   };
-  const get = (path: string): Promise<string> =>
-    api.fetch("GET", path, { query: [["pretty", ""]] });
-  if (plan.targets.includes("agent")) await record("agent.json", get("/v1/agent/self"));
-  if (plan.targets.includes("host")) await record("host.json", get("/v1/agent/host"));
-  if (plan.targets.includes("members")) await record("members.json", get("/v1/agent/members"));
+  const get = async (name: "self" | "host" | "members" | "metrics"): Promise<string> =>
+    (await api.request(`GET /v1/agent/${name}`, { query: { pretty: true } })).text();
+  if (plan.targets.includes("agent")) await record("agent.json", get("self"));
+  if (plan.targets.includes("host")) await record("host.json", get("host"));
+  if (plan.targets.includes("members")) await record("members.json", get("members"));
 
   if (plan.sinceMs === undefined) {
     if (plan.targets.some((target) => CHANGING.includes(target))) {
       await recordIntervals({ context, api, plan, record, stop: interrupted.signal });
     }
   } else {
-    if (plan.targets.includes("metrics")) await record("metrics.json", get("/v1/agent/metrics"));
+    if (plan.targets.includes("metrics")) await record("metrics.json", get("metrics"));
     if (plan.targets.includes("logs")) await collectLogFiles(context, api, plan.sinceMs, record);
   }
   if (plan.isArchive) {
@@ -166,9 +166,9 @@ async function recordIntervals({ context, api, plan, record, stop }: Recording):
   const { targets, durationMs, intervalMs } = plan;
   const profile = (file: string, name: string, forMs: number): Promise<void> => {
     if (!targets.includes("pprof")) return Promise.resolve();
-    const query = [["seconds", String(Math.max(1, Math.floor(forMs / 1000)))]] as const;
-    const path = `/debug/pprof/${name}`;
-    return record(file, api.fetchBytes({ method: "GET", path, query, signal: stop }));
+    const query = { seconds: Math.max(1, Math.floor(forMs / 1000)) };
+    const request = requestOf("GET /debug/pprof/:profile", { path: name, query, signal: stop });
+    return record(file, api.fetchBytes(request));
   };
   const ended = new AbortController();
   // Each recording handles its own error immediately, because the agent can stop long before the
@@ -180,7 +180,7 @@ async function recordIntervals({ context, api, plan, record, stop }: Recording):
   ];
   let metrics = "";
   const readMetrics = async (): Promise<string> =>
-    (metrics += `${JSON.stringify(JSON.parse(await api.fetch("GET", "/v1/agent/metrics")))}\n`);
+    (metrics += `${JSON.stringify((await api.request("GET /v1/agent/metrics")).json())}\n`);
   const endMs = clock.now() + durationMs;
   for (let count = 0; clock.now() < endMs && !stop.aborted; count += 1) {
     const folder = formatFileTime(clock.wallMs());
@@ -199,13 +199,6 @@ async function recordIntervals({ context, api, plan, record, stop }: Recording):
 /** Returns a time for a file name, such as `2026-11-23T13-22-40Z`. */
 const formatFileTime = (wallMs: number): string => secondsTimestamp(wallMs).replaceAll(":", "-");
 
-const decodeLogging = jsonDecoder(
-  struct("Self", {
-    DebugConfig: struct("DebugConfig", { Logging: struct("Logging", { LogFilePath: text() }) }),
-  }),
-  { unknown: "ignore" },
-);
-
 /**
  * Adds the agent's log files that contain lines of the last `sinceMs`. The agent must run on this
  * machine.
@@ -216,7 +209,7 @@ async function collectLogFiles(
   sinceMs: number,
   record: RecordFile,
 ): Promise<void> {
-  const { DebugConfig } = decodeLogging(await api.fetch("GET", "/v1/agent/self"));
+  const { DebugConfig } = await api.call("GET /v1/agent/self");
   const { LogFilePath } = DebugConfig.Logging;
   if (LogFilePath === "") {
     stderr("==> logs are missing: the agent has no log_file\n");
@@ -253,7 +246,7 @@ function readPlan(flags: CommandFlags, nowMs: number): Plan {
     throw invalid(`duration (${duration}) must be longer than interval (${interval})`);
   }
   const requested = flags.list("capture").map((name) => {
-    // Consul 1.8 calls the members "cluster".
+    // "cluster" is the name for the members that is deprecated in Consul.
     const target = TARGETS.find((one) => one === (name === "cluster" ? "members" : name));
     if (target === undefined) throw invalid(`target not found: ${name}`);
     return target;
@@ -268,13 +261,9 @@ function readPlan(flags: CommandFlags, nowMs: number): Plan {
   };
 }
 
-const decodeSelf = jsonDecoder(struct("Self", { Config: struct("Config", { Version: text() }) }), {
-  unknown: "ignore",
-});
-
 async function readVersion(api: ApiClient): Promise<string> {
   try {
-    return decodeSelf(await api.fetch("GET", "/v1/agent/self")).Config.Version;
+    return (await api.call("GET /v1/agent/self")).Config.Version;
   } catch (error) {
     throw invalid(
       `error querying target agent: ${messageOf(error)}. verify connectivity and agent address`,
@@ -286,15 +275,8 @@ async function readVersion(api: ApiClient): Promise<string> {
 async function readLog(api: ApiClient, signal: AbortSignal): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   try {
-    const query = [["loglevel", "debug"]] as const;
-    for await (const chunk of await api.stream({
-      method: "GET",
-      path: "/v1/agent/monitor",
-      query,
-      signal,
-    })) {
-      chunks.push(chunk);
-    }
+    const request = requestOf("GET /v1/agent/monitor", { query: { loglevel: "debug" }, signal });
+    for await (const chunk of await api.stream(request)) chunks.push(chunk);
   } catch (error) {
     // If the agent has stopped, keep its last log lines.
     if (!signal.aborted && chunks.length === 0) throw error;

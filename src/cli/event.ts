@@ -1,6 +1,5 @@
 /** `rollcall event`: sends a user event to the agents of a datacenter. */
-import type { Query } from "../encoding/go/index.ts";
-import { jsonDecoder, struct, text } from "../model/index.ts";
+import type { QueryOf } from "../api/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
 import { prefixErrors, Failure, type Command } from "./base/command.ts";
@@ -8,7 +7,7 @@ import { failWithUsage } from "./base/command-usage.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./base/flags.ts";
 import { findPatternError } from "./base/status-pattern.ts";
 
-const decodeEvent = jsonDecoder(struct("UserEvent", { ID: text() }), { unknown: "ignore" });
+type Query = QueryOf<"PUT /v1/event/fire/:name">;
 
 const FILTERS = ["node", "service", "tag"] as const;
 
@@ -39,10 +38,8 @@ export function readEventFilters(flags: CommandFlags): Query {
   if (flags.text("tag") !== "" && flags.text("service") === "") {
     throw new Failure("Cannot provide tag filter without service filter.");
   }
-  return FILTERS.filter((filter) => flags.text(filter) !== "").map((filter) => [
-    filter,
-    flags.text(filter),
-  ]);
+  const [node, service, tag] = FILTERS.map((filter) => flags.text(filter) || undefined);
+  return { node, service, tag };
 }
 
 /**
@@ -56,7 +53,7 @@ export async function fireEvent(
   name: string,
   options: { readonly query: Query; readonly body: string },
 ): Promise<string> {
-  return decodeEvent(await api.fetch("PUT", `/v1/event/fire/${name}`, options)).ID;
+  return (await api.call("PUT /v1/event/fire/:name", { path: name, ...options })).ID;
 }
 
 export const event: Command = {

@@ -5,15 +5,11 @@
 import { refused, RollcallError } from "../errors/index.ts";
 import { encodeKeyText, MILLISECOND } from "../encoding/go/index.ts";
 import {
-  jsonDecoder,
   jsonEncoder,
-  list,
   REMOTE_EXEC_EVENT,
   RemoteExecEvent,
   RemoteExecJob,
   remoteExecKey,
-  struct,
-  text,
 } from "../model/index.ts";
 import { deadlineSignal, pause, type Clock } from "../platform/index.ts";
 import {
@@ -46,10 +42,6 @@ const COMMAND_FAILED = 2;
 
 const encodeEvent = jsonEncoder(RemoteExecEvent);
 const encodeJob = jsonEncoder(RemoteExecJob);
-const decodeServers = jsonDecoder(
-  list(struct("ServiceEntry", { Node: struct("Node", { Node: text() }) })),
-  { unknown: "ignore" },
-);
 
 export const exec: Command = {
   name: "exec",
@@ -164,19 +156,22 @@ async function readJob(
  */
 async function describeSession(
   api: ApiClient,
-  self: AgentSelf | undefined,
+  self: AgentSelf["Config"] | undefined,
   datacenter: string,
   log: (line: string) => void,
 ): Promise<SessionFields> {
-  if (self === undefined || datacenter === self.datacenter) return { Name: "Remote Exec" };
+  if (self === undefined || datacenter === self.Datacenter) return { Name: "Remote Exec" };
   log("Remote exec in foreign datacenter, using Session TTL");
   const failure = "Failed to find Consul server in remote datacenter";
-  const request = api.fetch("GET", "/v1/health/service/consul", { query: [["passing", "1"]] });
-  const [server] = (await prefixMessage(failure, request.then(decodeServers))) ?? [];
+  const request = api.call("GET /v1/health/service/:service", {
+    path: "consul",
+    query: { passing: "1" },
+  });
+  const [server] = (await prefixMessage(failure, request)) ?? [];
   if (server === undefined) throw refused(failure);
   const node = server.Node.Node;
   log(`Binding session to remote node ${node}@${datacenter}`);
-  return { Name: `Remote Exec via ${self.nodeName}@${self.datacenter}`, Node: node, Checks: [] };
+  return { Name: `Remote Exec via ${self.NodeName}@${self.Datacenter}`, Node: node, Checks: [] };
 }
 
 async function storeJob(

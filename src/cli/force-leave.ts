@@ -27,8 +27,10 @@ Usage: rollcall force-leave [options] name
       return failWithUsage(context, forceLeave, message);
     }
     using api = await createApiClient(context);
-    const leaving = api.fetch("PUT", `/v1/agent/force-leave/${node}`, {
-      query: ["prune", "wan"].filter((name) => context.flags.bool(name)).map((name) => [name, "1"]),
+    const [prune, wan] = ["prune", "wan"].map((name) => context.flags.bool(name) && ("1" as const));
+    const leaving = api.call("PUT /v1/agent/force-leave/:node", {
+      path: node,
+      query: { prune, wan },
     });
     await prefixErrors("Error force leaving", leaving);
     return 0;

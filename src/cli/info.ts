@@ -1,13 +1,8 @@
 /** `rollcall info`: prints runtime statistics of the agent, for troubleshooting. */
 import { sortedEntries } from "../collections/index.ts";
-import { jsonDecoder, map, struct, text } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
 import { prefixErrors, type Command } from "./base/command.ts";
-
-const decodeStats = jsonDecoder(struct("Self", { Stats: map(map(text())) }), {
-  unknown: "ignore",
-});
 
 export const info: Command = {
   name: "info",
@@ -19,7 +14,7 @@ Usage: rollcall info [options]
   flags: clientFlags,
   async run(context) {
     using api = await createApiClient(context);
-    const request = api.fetch("GET", "/v1/agent/self").then(decodeStats);
+    const request = api.call("GET /v1/agent/self");
     const { Stats } = await prefixErrors("Error querying agent", request);
     for (const [section, values] of sortedEntries(Stats ?? {})) {
       context.stdout(`${section}:\n`);

@@ -7,11 +7,9 @@ import { decidingIntention, parseServiceName, toLocalIntention } from "../mesh/i
 import { reasonOf, refused } from "../errors/index.ts";
 import { formatTime, timeAt } from "../encoding/go/index.ts";
 import {
-  bool,
   Intention,
   jsonDecoder,
   jsonEncoder,
-  list,
   int,
   map,
   omitEmpty,
@@ -20,12 +18,7 @@ import {
   text,
   ZERO_INTENTION,
 } from "../model/index.ts";
-import {
-  createApiClient,
-  unexpectedStatus,
-  type ApiClient,
-  type ApiResponse,
-} from "./api/api-client.ts";
+import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "./base/client-flags.ts";
 import {
   Failure,
@@ -38,7 +31,6 @@ import { flag, type CommandFlag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
 import { decodeWithLine } from "./base/unmarshal-json.ts";
 
-const PATH = "/v1/connect/intentions";
 const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
 /** The fields that Consul's client sends. */
@@ -62,9 +54,6 @@ const encodeIntention = jsonEncoder(
   }),
 );
 const decodeIntention = jsonDecoder(Intention, { unknown: "ignore" });
-const decodeIntentions = jsonDecoder(list(Intention), { unknown: "ignore" });
-const decodeMatches = jsonDecoder(map(list(Intention)), { unknown: "ignore" });
-const decodeCheck = jsonDecoder(struct("Check", { Allowed: bool() }), { unknown: "ignore" });
 
 const decisionOf = ({ Action, Permissions }: Intention): string => {
   const count = Permissions?.length ?? 0;
@@ -76,7 +65,7 @@ const describe = (intention: Intention): string =>
   `${sourceText(intention)} => ${intention.DestinationName} (${decisionOf(intention)})`;
 
 const listIntentions = async (api: ApiClient): Promise<readonly Intention[]> =>
-  decodeIntentions(await api.fetch("GET", PATH)) ?? [];
+  (await api.call("GET /v1/connect/intentions")) ?? [];
 
 type Services = Pick<Intention, "SourceName" | "DestinationName">;
 
@@ -90,42 +79,22 @@ const parseServices = ([source = "", destination = ""]: readonly string[]): Serv
   DestinationName: parseServiceName(destination),
 });
 
-const exactAddress = ({ SourceName, DestinationName }: Services) =>
-  ({
-    path: `${PATH}/exact`,
-    query: [
-      ["source", SourceName],
-      ["destination", DestinationName],
-    ],
-  }) as const;
+const exactQuery = ({ SourceName, DestinationName }: Services) => ({
+  source: SourceName,
+  destination: DestinationName,
+});
 
 const describeServices = ({ SourceName, DestinationName }: Services): string =>
   `source "${SourceName}" and destination "${DestinationName}"`;
 
-/** Sends a request about the intention with an ID, or with a source and a destination. */
-async function sendFor(
-  api: ApiClient,
-  method: "GET" | "DELETE",
-  target: string | Services,
-): Promise<ApiResponse> {
-  if (typeof target === "string") return api.send({ method, path: `${PATH}/${target}` });
-  const response = await api.send({ method, ...exactAddress(target) });
-  // An agent of Consul 1.8 takes `exact` for an ID.
-  if (response.reason !== "intention-id-required") return response;
-  const all = await listIntentions(api);
-  const found = all.find((other) => describeServices(other) === describeServices(target));
-  if (found !== undefined) return sendFor(api, method, found.ID);
-  return { ...response, status: 404, body: "Intention not found" };
-}
-
-/** Returns the JSON of an intention; undefined if it does not exist. */
-async function readIntention(
-  api: ApiClient,
-  target: string | Services,
-): Promise<string | undefined> {
-  const { status, body } = await sendFor(api, "GET", target);
+/** Returns the response with an intention; undefined if it does not exist. */
+async function readIntention(api: ApiClient, target: string | Services) {
+  const response = await (typeof target === "string"
+    ? api.request("GET /v1/connect/intentions/:intention", { path: target })
+    : api.request("GET /v1/connect/intentions/exact", { query: exactQuery(target) }));
+  const { status, body } = response;
   if (status !== 200 && status !== 404) throw refused(`Unexpected response ${status}: ${body}`);
-  return status === 200 ? body : undefined;
+  return status === 200 ? response : undefined;
 }
 
 /**
@@ -207,22 +176,27 @@ Usage: rollcall intention create [options] -file FILE...
         : undefined;
       if (old === undefined) {
         const body = `${encodeIntention(intention)}\n`;
-        const request = api.fetch("POST", PATH, { body }).catch((error: unknown) => {
-          // The sources of a config entry have no IDs, so that only a write by name can add one.
-          if (!flags.bool("replace") || reasonOf(error) !== "intention-name-required") {
-            throw error;
-          }
-          const { path, query } = exactAddress(intention);
-          return api.fetch("PUT", path, { body, query });
-        });
+        const request = api
+          .call("POST /v1/connect/intentions", { body })
+          .catch((error: unknown) => {
+            // The sources of a config entry have no IDs, so that only a write by name can add one.
+            if (!flags.bool("replace") || reasonOf(error) !== "intention-name-required") {
+              throw error;
+            }
+            return api.call("PUT /v1/connect/intentions/exact", {
+              body,
+              query: exactQuery(intention),
+            });
+          });
         await prefixErrors(`Error creating intention "${describe(intention)}"`, request);
         stdout(`Created: ${describe(intention)}\n`);
       } else {
-        const { ID } = decodeIntention(old);
+        const { ID } = old.value();
         const body = `${encodeIntention({ ...intention, ID })}\n`;
-        const { path, query } =
-          ID === "" ? exactAddress(intention) : { path: `${PATH}/${ID}`, query: [] };
-        const request = api.fetch("PUT", path, { body, query });
+        const request: Promise<unknown> =
+          ID === ""
+            ? api.call("PUT /v1/connect/intentions/exact", { body, query: exactQuery(intention) })
+            : api.call("PUT /v1/connect/intentions/:intention", { path: ID, body });
         await prefixErrors(`Error replacing intention with ${services}`, request);
       }
     }
@@ -243,12 +217,12 @@ Usage: rollcall intention get [options] ID
   async run(context) {
     using api = await createApiClient(context);
     const target = parseTarget(context.args);
-    const json = await prefixErrors("Error reading the intention", readIntention(api, target));
-    if (json === undefined) {
+    const found = await prefixErrors("Error reading the intention", readIntention(api, target));
+    if (found === undefined) {
       const given = typeof target === "string" ? `ID "${target}"` : describeServices(target);
       throw new Failure(`Intention not found with ${given}`);
     }
-    const intention = decodeIntention(json);
+    const intention = found.value();
     const { Description, Meta } = intention;
     const meta = sortedEntries(Meta ?? {});
     const rows = [
@@ -262,7 +236,7 @@ Usage: rollcall intention get [options] ID
     ];
     context.stdout(`${formatTable(rows)}\n`);
     if ((intention.Permissions ?? []).length > 0) {
-      const { Permissions } = JSON.parse(json) as { readonly Permissions: unknown };
+      const { Permissions } = found.json();
       context.stdout(`Permissions:\n${JSON.stringify(Permissions, undefined, 2)}\n`);
     }
     return 0;
@@ -296,9 +270,11 @@ Usage: rollcall intention delete [options] ID
   flags: requestFlags,
   async run(context) {
     using api = await createApiClient(context);
-    const deleting = sendFor(api, "DELETE", parseTarget(context.args)).then(({ status, body }) => {
-      if (status !== 200) throw unexpectedStatus(status, body);
-    });
+    const target = parseTarget(context.args);
+    const deleting =
+      typeof target === "string"
+        ? api.call("DELETE /v1/connect/intentions/:intention", { path: target })
+        : api.call("DELETE /v1/connect/intentions/exact", { query: exactQuery(target) });
     await prefixErrors("Error deleting the intention", deleting);
     context.stdout("Intention deleted.\n");
     return 0;
@@ -356,16 +332,8 @@ Usage: rollcall intention match [options] SERVICE
     }
     using api = await createApiClient(context);
     const by = flags.bool("source") ? "source" : "destination";
-    const request = api.fetch("GET", `${PATH}/match`, {
-      query: [
-        ["by", by],
-        ["name", name],
-      ],
-    });
-    const matches = await prefixErrors(
-      "Error matching the connection",
-      request.then(decodeMatches),
-    );
+    const request = api.call("GET /v1/connect/intentions/match", { query: { by, name } });
+    const matches = await prefixErrors("Error matching the connection", request);
     for (const intention of matches?.[name] ?? []) stdout(`${describe(intention)}\n`);
     return 0;
   },
@@ -383,11 +351,8 @@ function failCheck(error: unknown): never {
  * Consul too.
  */
 async function explain(api: ApiClient, { SourceName, DestinationName }: Services): Promise<string> {
-  const query = [
-    ["by", "destination"],
-    ["name", DestinationName],
-  ] as const;
-  const matches = decodeMatches(await api.fetch("GET", `${PATH}/match`, { query }));
+  const query = { by: "destination", name: DestinationName };
+  const matches = await api.call("GET /v1/connect/intentions/match", { query });
   const deciding = decidingIntention(matches?.[DestinationName] ?? [], SourceName, DestinationName);
   if (deciding === undefined) return "No intention matches, so the default policy applies.\n";
   const note = deciding.Permissions?.length
@@ -422,12 +387,8 @@ Usage: rollcall intention check [options] SOURCE DESTINATION
     const parsing = prefixErrors("Error", Promise.resolve(args).then(parseServices));
     const services = await parsing.catch(failCheck);
     using api = await createApiClient(context).catch(failCheck);
-    const query = [
-      ["destination", services.DestinationName],
-      ["source", services.SourceName],
-      ["source-type", "consul"],
-    ] as const;
-    const request = api.fetch("GET", `${PATH}/check`, { query }).then(decodeCheck);
+    const query = { ...exactQuery(services), "source-type": "consul" };
+    const request = api.call("GET /v1/connect/intentions/check", { query });
     const checking = prefixErrors("Error checking the connection", request);
     const { Allowed } = await checking.catch(failCheck);
     stdout(`${Allowed ? "Allowed" : "Denied"}\n`);

@@ -29,9 +29,8 @@ Usage: rollcall join [options] address ...
     let joinedCount = 0;
     for (const address of args) {
       try {
-        await api.fetch("PUT", `/v1/agent/join/${address}`, {
-          query: flags.bool("wan") ? [["wan", "1"]] : [],
-        });
+        const query = flags.bool("wan") ? { wan: "1" } : {};
+        await api.call("PUT /v1/agent/join/:address", { path: address, query });
         joinedCount += 1;
       } catch (error) {
         if (!(error instanceof RollcallError)) throw error;

@@ -1,7 +1,6 @@
 /** `rollcall keyring`: lists and changes the gossip encryption keys of all members. */
+import type { QueryOf, ValueOf } from "../api/index.ts";
 import { sortedEntries } from "../collections/index.ts";
-import type { Query } from "../encoding/go/index.ts";
-import { bool, int, jsonDecoder, list, map, struct, text, type Static } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
 import { Failure, type Command } from "./base/command.ts";
@@ -9,19 +8,9 @@ import { formatCommandUsage } from "./base/command-usage.ts";
 import { messageOf, RollcallError } from "../errors/index.ts";
 import { flag, type CommandFlags } from "./base/flags.ts";
 
-const KeyringResponse = struct("KeyringResponse", {
-  WAN: bool(),
-  Datacenter: text(),
-  Segment: text(),
-  Messages: map(text()),
-  Keys: map(int()),
-  PrimaryKeys: map(int()),
-  NumNodes: int(),
-});
-type KeyringResponse = Static<typeof KeyringResponse>;
-const decodeKeyrings = jsonDecoder(list(KeyringResponse), { unknown: "ignore" });
+type KeyringResponse = NonNullable<ValueOf<"GET /v1/operator/keyring">>[number];
+type Query = QueryOf<"GET /v1/operator/keyring">;
 
-const PATH = "/v1/operator/keyring";
 const RELAY_FACTOR_MAX = 5;
 
 /**
@@ -89,7 +78,7 @@ Usage: rollcall keyring [options]
     try {
       if ("method" in action) {
         const body = `${JSON.stringify({ Key: flags.text(action.flag) })}\n`;
-        await api.fetch(action.method, PATH, { query, body });
+        await api.call(`${action.method} /v1/operator/keyring`, { query, body });
       } else {
         stdout(await listKeyrings(api, query, action.keys));
       }
@@ -112,10 +101,7 @@ function readQuery(flags: CommandFlags, action: (typeof ACTIONS)[number]): Query
   if (localOnly && "method" in action) {
     throw new Failure("Error validating local-only: local-only can only be set for list requests");
   }
-  const query: [string, string][] = [];
-  if (relayFactor !== 0) query.push(["relay-factor", String(relayFactor)]);
-  if (localOnly) query.push(["local-only", "true"]);
-  return query;
+  return { "relay-factor": relayFactor || undefined, "local-only": localOnly && "true" };
 }
 
 async function listKeyrings(
@@ -123,7 +109,7 @@ async function listKeyrings(
   query: Query,
   field: "Keys" | "PrimaryKeys",
 ): Promise<string> {
-  const responses = decodeKeyrings(await api.fetch("GET", PATH, { query })) ?? [];
+  const responses = (await api.call("GET /v1/operator/keyring", { query })) ?? [];
   return responses
     .map((response) => {
       const messages = sortedEntries(response.Messages ?? {}).map(

@@ -21,7 +21,7 @@ Usage: rollcall leave [options]
       return 1;
     }
     using api = await createApiClient(context);
-    await prefixErrors("Error leaving", api.fetch("PUT", "/v1/agent/leave"));
+    await prefixErrors("Error leaving", api.call("PUT /v1/agent/leave"));
     stdout("Graceful leave complete\n");
     return 0;
   },

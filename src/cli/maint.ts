@@ -1,13 +1,10 @@
 /**
  * `rollcall maint`: lists, enables and disables the maintenance mode of a node and its services.
  */
-import { HealthCheck, jsonDecoder, map } from "../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
 import { prefixErrors, Failure, type Command, type CommandContext } from "./base/command.ts";
 import { flag } from "./base/flags.ts";
-
-const decodeChecks = jsonDecoder(map(HealthCheck), { unknown: "ignore" });
 
 const NODE_CHECK = "_node_maintenance";
 const SERVICE_CHECK_PREFIX = "_service_maintenance:";
@@ -47,20 +44,12 @@ Usage: rollcall maint [options]
     using api = await createApiClient(context);
     if (!enable && !disable) return await listMaintenance(api, context);
     const target = service === "" ? "node" : "service";
+    const query = enable ? { enable: "true", reason } : { enable: "false" };
     await prefixErrors(
       `Error ${enable ? "enabling" : "disabling"} ${target} maintenance`,
-      api.fetch(
-        "PUT",
-        service === "" ? "/v1/agent/maintenance" : `/v1/agent/service/maintenance/${service}`,
-        {
-          query: enable
-            ? [
-                ["enable", "true"],
-                ["reason", reason],
-              ]
-            : [["enable", "false"]],
-        },
-      ),
+      service === ""
+        ? api.call("PUT /v1/agent/maintenance", { query })
+        : api.call("PUT /v1/agent/service/maintenance/:service", { path: service, query }),
     );
     const state = enable ? "enabled" : "disabled";
     context.stdout(
@@ -74,10 +63,7 @@ Usage: rollcall maint [options]
 
 async function listMaintenance(api: ApiClient, { stdout }: CommandContext): Promise<number> {
   await readSelfIfAllowed(api);
-  const checks = await prefixErrors(
-    "Error querying checks",
-    api.fetch("GET", "/v1/agent/checks").then(decodeChecks),
-  );
+  const checks = await prefixErrors("Error querying checks", api.call("GET /v1/agent/checks"));
   for (const check of Object.values(checks ?? {})) {
     if (check.CheckID === NODE_CHECK) {
       stdout(`Node:\n  Name:   ${check.Node}\n  Reason: ${check.Notes}\n\n`);

@@ -1,19 +1,13 @@
 /** `rollcall members`: lists the members of the gossip pool. */
+import type { ValueOf } from "../api/index.ts";
 import {
   CLOCK_TAG,
   CONFLICT_TAG,
   describeClockTag,
   DNS_TAG,
   INDIRECT_TAG,
-  jsonDecoder,
-  int,
-  list,
-  map,
   ROLLCALL_TAG,
-  struct,
   SYNC_ERROR_TAG,
-  text,
-  type Static,
 } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, partitionFlag } from "./base/client-flags.ts";
@@ -22,15 +16,7 @@ import { flag } from "./base/flags.ts";
 import { compileStatusPattern } from "./base/status-pattern.ts";
 import { formatTable } from "./output/table.ts";
 
-const Member = struct("AgentMember", {
-  Name: text(),
-  Addr: text(),
-  Port: int(),
-  Tags: map(text()),
-  Status: int(),
-});
-type Member = Static<typeof Member>;
-const decodeMembers = jsonDecoder(list(Member), { unknown: "ignore" });
+type Member = NonNullable<ValueOf<"GET /v1/agent/members">>[number];
 
 const ALL_SEGMENTS = "_all";
 const NO_MATCH = 2;
@@ -70,18 +56,10 @@ Usage: rollcall members [options]
     const segment = flags.has("segment") ? flags.text("segment") : ALL_SEGMENTS;
 
     using api = await createApiClient(context);
-    const all = await prefixErrors(
-      "Error retrieving members",
-      api
-        .fetch("GET", "/v1/agent/members", {
-          query: [
-            ["segment", segment],
-            ...(flags.bool("wan") ? ([["wan", "1"]] as const) : []),
-            ...(flags.has("filter") ? ([["filter", flags.text("filter")]] as const) : []),
-          ],
-        })
-        .then(decodeMembers),
-    );
+    const filter = flags.has("filter") ? flags.text("filter") : undefined;
+    const query = { segment, filter, wan: flags.bool("wan") ? "1" : undefined };
+    const request = api.call("GET /v1/agent/members", { query });
+    const all = await prefixErrors("Error retrieving members", request);
     // An agent is always a member itself, so an empty list means that ACLs have hidden all members.
     if (all?.length === 0 && !flags.has("filter")) {
       context.stderr("Your token can't see any members. It needs node:read.\n");

@@ -1,4 +1,5 @@
 /** `rollcall monitor`: streams the logs of the agent. */
+import { requestOf } from "../api/index.ts";
 import { createApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
 import { abortOnSignal, prefixErrors, type Command } from "./base/command.ts";
@@ -26,15 +27,9 @@ Usage: rollcall monitor [options]
     using api = await createApiClient(context);
     using interrupted = abortOnSignal(context);
     const { signal } = interrupted;
-    const opened = api.stream({
-      method: "GET",
-      path: "/v1/agent/monitor",
-      query: [
-        ...(flags.bool("log-json") ? ([["logjson", "true"]] as const) : []),
-        ["loglevel", flags.has("log-level") ? flags.text("log-level") : "INFO"],
-      ],
-      signal,
-    });
+    const loglevel = flags.has("log-level") ? flags.text("log-level") : "INFO";
+    const query = { loglevel, logjson: flags.bool("log-json") && "true" } as const;
+    const opened = api.stream(requestOf("GET /v1/agent/monitor", { query, signal }));
     const errorPrefix = `Error starting ${flags.bool("log-json") ? "JSON " : ""}monitor`;
     try {
       for await (const piece of await prefixErrors(errorPrefix, opened)) stdout(piece);

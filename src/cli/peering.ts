@@ -1,12 +1,6 @@
 /** `rollcall peering`: creates, shows and deletes the peerings with other clusters. */
 import { formatTime, goQuote } from "../encoding/go/index.ts";
-import {
-  jsonDecoder,
-  jsonEncoder,
-  list,
-  PeeringInfo,
-  PeeringTokenResponse,
-} from "../model/index.ts";
+import { jsonEncoder, PeeringInfo } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags, partitionFlag } from "./base/client-flags.ts";
 import {
@@ -19,10 +13,6 @@ import {
 import { flag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
 
-const IGNORE = { unknown: "ignore" } as const;
-const decodePeering = jsonDecoder(PeeringInfo, IGNORE);
-const decodePeerings = jsonDecoder(list(PeeringInfo), IGNORE);
-const decodeToken = jsonDecoder(PeeringTokenResponse, IGNORE);
 const encodePeering = jsonEncoder(PeeringInfo);
 
 const COMMON_FLAGS = [...clientFlags, partitionFlag];
@@ -75,7 +65,7 @@ Usage: rollcall peering generate-token [options] -name=<peer>
     using api = await createApiClient(context);
     const { PeeringToken } = await prefixErrors(
       `Error generating peering token for ${PeerName}`,
-      api.fetch("POST", "/v1/peering/token", { body }).then(decodeToken),
+      api.call("POST /v1/peering/token", { body }),
     );
     context.stdout(`${isJson ? JSON.stringify({ PeeringToken }) : PeeringToken}\n`);
     return 0;
@@ -104,7 +94,7 @@ Usage: rollcall peering establish [options] -name=<peer> -peering-token=<token>
     using api = await createApiClient(context);
     await prefixErrors(
       `Error establishing peering for ${PeerName}`,
-      api.fetch("POST", "/v1/peering/establish", { body }),
+      api.call("POST /v1/peering/establish", { body }),
     );
     context.stdout(`Successfully established peering connection with ${PeerName}\n`);
     return 0;
@@ -125,7 +115,7 @@ Usage: rollcall peering list [options]
   async run(context) {
     const isJson = wantsJson(context);
     using api = await createApiClient(context);
-    const request = api.fetch("GET", "/v1/peerings").then(decodePeerings);
+    const request = api.call("GET /v1/peerings");
     const peerings = (await prefixErrors("Error listing peerings", request)) ?? [];
     const rows = peerings.map((peering) => {
       const { ImportedServices, ExportedServices } = peering.StreamStatus;
@@ -143,9 +133,12 @@ Usage: rollcall peering list [options]
 };
 
 async function readPeering(api: ApiClient, name: string): Promise<PeeringInfo> {
-  const body = await prefixErrors("Error reading peering", api.fetchIfFound(`/v1/peering/${name}`));
-  if (body === undefined) throw new Failure(`No peering with name ${name} found.`);
-  return decodePeering(body);
+  const peering = await prefixErrors(
+    "Error reading peering",
+    api.callIfFound("GET /v1/peering/:name", { path: name }),
+  );
+  if (peering === undefined) throw new Failure(`No peering with name ${name} found.`);
+  return peering;
 }
 
 export const peeringRead: Command = {
@@ -227,7 +220,7 @@ Usage: rollcall peering delete [options] -name=<peer>
   async run(context) {
     const name = requireFlag(context, "name");
     using api = await createApiClient(context);
-    const request = api.fetch("DELETE", `/v1/peering/${name}`);
+    const request = api.call("DELETE /v1/peering/:name", { path: name });
     await prefixErrors(`Error deleting peering for ${name}`, request);
     context.stdout(`Successfully submitted peering connection, ${name}, for deletion\n`);
     return 0;

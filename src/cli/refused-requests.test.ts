@@ -78,7 +78,7 @@ test.each([
   ["watch -type=nodes", "GET /v1/catalog/nodes"],
 ])("%s needs no agent:read", async (command, request) => {
   const denied = { status: 403, body: "Permission denied: token lacks permission 'agent:read'" };
-  const next = command.startsWith("watch") ? [{ status: 200, body: "[]" }] : [];
+  const next = command.startsWith("watch") ? [{ status: 200, body: "null" }] : [];
   const { requests } = await runScripted({
     args: command.split(" "),
     responses: [...next, denied, ...next],

@@ -14,7 +14,7 @@ Usage: rollcall reload
   flags: clientFlags,
   async run(context) {
     using api = await createApiClient(context);
-    await prefixErrors("Error reloading", api.fetch("PUT", "/v1/agent/reload"));
+    await prefixErrors("Error reloading", api.call("PUT /v1/agent/reload"));
     context.stdout("Configuration reload triggered\n");
     return 0;
   },

@@ -1,20 +1,13 @@
 /**
  * `rollcall rtt`: estimates the round-trip time between two nodes from their network coordinates.
  */
-import { distanceNs, jsonDecoder, list, NodeCoordinate, struct, text } from "../model/index.ts";
+import { distanceNs, type NodeCoordinate } from "../model/index.ts";
 import type { Static } from "../model/index.ts";
 import { createApiClient, readAgentSelf, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
 import { prefixErrors, Failure, type Command } from "./base/command.ts";
 import { failWithUsage } from "./base/command-usage.ts";
 import { flag } from "./base/flags.ts";
-
-const DatacenterCoordinates = struct("CoordinateDatacenterMap", {
-  Datacenter: text(),
-  Coordinates: list(NodeCoordinate),
-});
-const decodeNodes = jsonDecoder(list(NodeCoordinate), { unknown: "ignore" });
-const decodeDatacenters = jsonDecoder(list(DatacenterCoordinates), { unknown: "ignore" });
 
 const NANOSECONDS_PER_MS = 1e6;
 
@@ -60,18 +53,18 @@ type Coordinate = Static<typeof NodeCoordinate>["Coord"];
 type FindCoordinate = (name: string) => Coordinate | undefined;
 
 async function readNodeName(api: ApiClient, isWan: boolean): Promise<string> {
-  const { nodeName, datacenter } = await readAgentSelf(api, "Unable to look up agent info");
-  return isWan ? `${nodeName}.${datacenter}` : nodeName;
+  const { NodeName, Datacenter } = await readAgentSelf(api, "Unable to look up agent info");
+  return isWan ? `${NodeName}.${Datacenter}` : NodeName;
 }
 
 async function readLanCoordinates(api: ApiClient): Promise<FindCoordinate> {
-  const request = api.fetch("GET", "/v1/coordinate/nodes").then(decodeNodes);
+  const request = api.call("GET /v1/coordinate/nodes");
   const nodes = (await prefixErrors("Error getting coordinates", request)) ?? [];
   return (name) => nodes.find(({ Node }) => Node === name)?.Coord;
 }
 
 async function readWanCoordinates(api: ApiClient): Promise<FindCoordinate> {
-  const request = api.fetch("GET", "/v1/coordinate/datacenters").then(decodeDatacenters);
+  const request = api.call("GET /v1/coordinate/datacenters");
   const datacenters = (await prefixErrors("Error getting coordinates", request)) ?? [];
   return (name) => {
     const dot = name.lastIndexOf(".");

@@ -1,12 +1,10 @@
 /** `rollcall top`: prints the callers that cause the most load. */
-import { jsonDecoder, Top, type TopCounts } from "../model/index.ts";
+import type { Top, TopCounts } from "../model/index.ts";
 import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, serverFlags } from "./base/client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "./base/command.ts";
 import { flag } from "./base/flags.ts";
 import { formatTable, printable } from "./output/table.ts";
-
-const decodeTop = jsonDecoder(Top, { unknown: "ignore" });
 
 export const top: Command = {
   name: "top",
@@ -37,12 +35,12 @@ Usage: rollcall top [options]
       throw new Failure("-agent can't be combined with -datacenter");
     }
     const by = flags.text("by") || "source";
-    const query: [string, string][] = [["by", by]];
-    if (flags.has("source")) query.push(["source", flags.text("source")]);
-    if (flags.has("duration")) query.push(["duration", `${flags.durationMs("duration")}ms`]);
+    const source = flags.has("source") ? flags.text("source") : undefined;
+    const duration = flags.has("duration") ? `${flags.durationMs("duration")}ms` : undefined;
+    const query = { by, source, duration };
     using api = await createApiClient(context);
-    const request = api.fetch("GET", isOfAgent ? "/v1/agent/top" : "/v1/operator/top", { query });
-    stdout(formatTop(await prefixErrors("Error recording the calls", request.then(decodeTop)), by));
+    const request = api.call(isOfAgent ? "GET /v1/agent/top" : "GET /v1/operator/top", { query });
+    stdout(formatTop(await prefixErrors("Error recording the calls", request), by));
     return 0;
   },
 };

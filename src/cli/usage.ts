@@ -1,6 +1,7 @@
 /** `rollcall usage`: prints who uses a service, a key or a token, and what nobody uses. */
+import type { Endpoint } from "../api/index.ts";
 import { formatTime, timeAt, wallMsOf } from "../encoding/go/index.ts";
-import { jsonDecoder, UsageReport, type Use, type UsageVerdict } from "../model/index.ts";
+import type { UsageReport, Use, UsageVerdict } from "../model/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags, serverFlags } from "./base/client-flags.ts";
 import {
@@ -16,7 +17,6 @@ import { formatTable } from "./output/table.ts";
 
 type Time = UsageReport["Now"];
 
-const decodeReport = jsonDecoder(UsageReport, { unknown: "ignore" });
 const UNITS = [
   ["day", 1440],
   ["hour", 60],
@@ -41,8 +41,8 @@ export function lastUseOf({ LastUse, LastNode }: UsageVerdict, report: UsageRepo
 
 /** Returns the last use of each token, by its accessor ID. */
 export async function fetchLastUses(api: ApiClient): Promise<ReadonlyMap<string, string>> {
-  const request = api.fetch("GET", "/v1/usage/list", { query: [["kind", "token"]] });
-  const report = await prefixErrors("Error reading the usage", request.then(decodeReport));
+  const request = api.call("GET /v1/usage/list", { query: { kind: "token" } });
+  const report = await prefixErrors("Error reading the usage", request);
   const describe = (one: UsageVerdict): string =>
     printable(
       lastUseOf(one, report) + (one.Reason ? ` (may have been used since: ${one.Reason})` : ""),
@@ -170,14 +170,14 @@ interface UsageCommand {
   /** The words after `rollcall usage`. A second word stands for the argument. */
   readonly call: string;
   readonly help: string;
-  /** The part of the HTTP path after `/v1/usage/`. The default is the first word of `call`. */
-  readonly path?: string;
+  /** The command's argument, if it has one, becomes the parameter of the path. */
+  readonly endpoint: Extract<Endpoint, `GET /v1/usage/${string}`>;
   /** The flags with these names become parameters of the request. */
   readonly filters?: readonly CommandFlag[];
   readonly formats: Readonly<Record<string, (report: UsageReport, since: string) => string[]>>;
 }
 
-function usageCommand({ call, help, path, filters = [], formats }: UsageCommand): Command {
+function usageCommand({ call, help, endpoint, filters = [], formats }: UsageCommand): Command {
   const [word = "", argument] = call.split(" ");
   const names = [...Object.keys(formats), "json"];
   return {
@@ -199,14 +199,15 @@ function usageCommand({ call, help, path, filters = [], formats }: UsageCommand)
         throw new Failure(`Unknown format: ${format}. Use ${names.join(", ")}`);
       }
       const given = filters.filter(({ name }) => flags.has(name));
-      const query = [
-        ["since", since] as const,
-        ...given.map(({ name }) => [name, flags.text(name)] as const),
-      ];
+      const query = {
+        since,
+        ...Object.fromEntries(given.map(({ name }) => [name, flags.text(name)])),
+      };
       using api = await createApiClient(context);
-      const request = api.fetch("GET", ["/v1/usage", path ?? word, ...args].join("/"), { query });
-      const json = await prefixErrors("Error reading the usage", request);
-      stdout(`${formats[format]?.(decodeReport(json), since).join("\n") ?? json.trim()}\n`);
+      const request = api
+        .request(endpoint, { path: args[0] ?? "", query })
+        .then((response) => formats[format]?.(response.value(), since) ?? [response.text().trim()]);
+      stdout(`${(await prefixErrors("Error reading the usage", request)).join("\n")}\n`);
       return 0;
     },
   };
@@ -214,6 +215,7 @@ function usageCommand({ call, help, path, filters = [], formats }: UsageCommand)
 
 export const usageService = usageCommand({
   call: "service NAME",
+  endpoint: "GET /v1/usage/service/:name",
   help: `
   Lists the nodes and tokens that have looked up a service, and reports the
   service as used, unused or unknown. Requires service:read.`,
@@ -222,6 +224,7 @@ export const usageService = usageCommand({
 
 export const usageKey = usageCommand({
   call: "key PREFIX",
+  endpoint: "GET /v1/usage/key/:name",
   help: `
   Lists the nodes and tokens that have read or written keys under a prefix.
   Servers record only the first two segments of a key, such as app/config/.
@@ -231,6 +234,7 @@ export const usageKey = usageCommand({
 
 export const usageToken = usageCommand({
   call: "token ACCESSOR",
+  endpoint: "GET /v1/usage/token/:id",
   help: `
   Shows which nodes used a token and which services and keys they accessed with
   it. Works even if the token has been deleted. Requires acl:read.`,
@@ -239,7 +243,7 @@ export const usageToken = usageCommand({
 
 export const usageUnused = usageCommand({
   call: "unused",
-  path: "list",
+  endpoint: "GET /v1/usage/list",
   help: `
   Lists the tokens, services and keys that weren't used during the period, along
   with those whose usage is unknown. You only see what your token can read. JSON
@@ -253,6 +257,7 @@ export const usageUnused = usageCommand({
 
 export const usageGraph = usageCommand({
   call: "graph",
+  endpoint: "GET /v1/usage/graph",
   help: `
   Shows which services each service or node looks up. You can render the graph
   with Graphviz:

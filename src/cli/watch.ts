@@ -91,7 +91,7 @@ Usage: rollcall watch [options] [child...]
     if (AGENT_ONLY.has(type)) throw new Failure(`Type ${type} is not supported in the CLI tool`);
     const plan = planWatch(type, readParameters(context));
     using api = await createApiClient(context);
-    await prefixErrors("Error querying Consul agent", api.fetch("GET", "/v1/status/leader"));
+    await prefixErrors("Error querying Consul agent", api.call("GET /v1/status/leader"));
     await readSelfIfAllowed(api);
     using interrupted = abortOnSignal(context);
     const { signal } = interrupted;

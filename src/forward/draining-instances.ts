@@ -3,9 +3,8 @@
  * an instance stays in the last list, and an app that is stopping resets the connections that it
  * has not accepted yet.
  */
-import { DrainNotice, jsonDecoder, list } from "../model/index.ts";
+import type { Api } from "../api/index.ts";
 import { backoffMs, deadlineSignal, followQuery, pause, type Clock } from "../platform/index.ts";
-import type { SendGet } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
 
 const WAIT_S = 300;
@@ -16,18 +15,17 @@ const RETRY = { firstMs: 250, maxMs: 4000 } as const;
 /** The time after which an agent without these notices, such as Consul, is asked again. */
 const UNSUPPORTED_RETRY_MS = 600_000;
 
-const decodeNotices = jsonDecoder(list(DrainNotice), { unknown: "ignore" });
 const keyOf = (node: string, id: string): string => JSON.stringify([node, id]);
 
 export class DrainingInstances implements Disposable {
   readonly #clock: Clock;
-  readonly #get: SendGet;
+  readonly #api: Api;
   readonly #stopped = new AbortController();
   #untilMs: ReadonlyMap<string, number> = new Map();
 
-  constructor(clock: Clock, get: SendGet) {
+  constructor(clock: Clock, api: Api) {
     this.#clock = clock;
-    this.#get = get;
+    this.#api = api;
   }
 
   /** Follows the notices until it is disposed. */
@@ -60,20 +58,13 @@ export class DrainingInstances implements Disposable {
   /** Returns the index for the next read, or 0 if the agent has no such endpoint. */
   async #read(index: number, signal: AbortSignal): Promise<number> {
     using deadline = deadlineSignal(this.#clock, REQUEST_TIMEOUT_MS, { signal });
-    const query = [
-      ["index", String(index)],
-      ["wait", `${WAIT_S}s`],
-    ] as const;
-    const response = await this.#get("/v1/agent/drains", query, deadline.signal);
+    const request = { query: { index, wait: `${WAIT_S}s` }, signal: deadline.signal };
+    const response = await this.#api.request("GET /v1/agent/drains", request);
     if (response.status === 404) return 0;
-    if (response.status !== 200) throw new Error(`the agent responded with ${response.status}`);
 
     const nowMs = this.#clock.now();
     this.#untilMs = new Map(
-      decodeNotices(response.body)?.map((one) => [
-        keyOf(one.Node, one.ServiceID),
-        nowMs + one.RemainingMs,
-      ]),
+      response.value()?.map((one) => [keyOf(one.Node, one.ServiceID), nowMs + one.RemainingMs]),
     );
     return Number(response.index);
   }

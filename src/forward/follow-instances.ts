@@ -1,14 +1,16 @@
 /** Keeps the list of an upstream's instances up to date, and logs what is wrong with it. */
-import { messageOf, RollcallError } from "../errors/index.ts";
+import type { Api } from "../api/index.ts";
+import { messageOf, reasonOf, RollcallError } from "../errors/index.ts";
 import {
   backoffMs,
+  followQuery,
   pause,
   RepeatLimit,
   waitAtMost,
   type Logger,
   type Platform,
 } from "../platform/index.ts";
-import { InstanceReader, type InstanceList, type SendGet } from "./instance-reader.ts";
+import { InstanceReader, type InstanceList } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
 import { withoutListener } from "./own-address.ts";
 import { SavedInstances, type StateFile } from "./saved-instances.ts";
@@ -25,7 +27,7 @@ const RETRY = { firstMs: 250, maxMs: 4000 } as const;
 export interface FollowOptions {
   readonly platform: Platform;
   readonly logger: Logger;
-  readonly get: SendGet;
+  readonly api: Api;
   readonly settings: UpstreamSettings;
   readonly isMesh: boolean;
   readonly file: StateFile | undefined;
@@ -56,29 +58,30 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
   };
   using _timer = clock.after(FIRST_ANSWER_MS, useSaved);
 
-  let index = 0n;
-  let failureCount = 0;
-  while (!signal.aborted) {
-    const beganMs = clock.now();
-    try {
-      // Without a leader, the list of any server is better than none.
-      const allowsStale = failureCount > 0 && !publisher.hasList;
+  // Without a leader, the list of any server is better than none.
+  let allowsStale = false;
+  let beganMs = clock.now();
+  await followQuery(clock, signal, {
+    read: async (index) => {
+      beganMs = clock.now();
       const list = await reader.read({ index, allowsStale }, signal);
       publisher.publish({ state: list.state, instances: await publisher.filter(list.instances) });
       // After a restart, saved instances would count as those that were healthy last.
       if (list.state !== "fail-open") saved.save(list.instances);
-      [index, failureCount] = [list.index, 0];
-
-      const intervalMs = index === 0n ? POLL_INTERVAL_MS : QUERY_INTERVAL_MS;
-      await pause(clock, beganMs + intervalMs - clock.now(), signal);
-    } catch (error) {
-      if (signal.aborted) return;
+      allowsStale = false;
+      return list.index;
+    },
+    onResult: (index) => {
+      const intervalMs = index === 0 ? POLL_INTERVAL_MS : QUERY_INTERVAL_MS;
+      return pause(clock, beganMs + intervalMs - clock.now(), signal);
+    },
+    onError: (error) => {
       useSaved();
       publisher.reportFailure(error);
-      [index, failureCount] = [0n, failureCount + 1];
-      await pause(clock, backoffMs(failureCount, RETRY) * (1 + random.float() / 4), signal);
-    }
-  }
+      allowsStale = !publisher.hasList;
+    },
+    retryMs: (failureCount) => backoffMs(failureCount, RETRY) * (1 + random.float() / 4),
+  });
 }
 
 /** Passes lists on, and logs each change of their state once. */
@@ -128,7 +131,10 @@ class Publisher {
   }
 
   reportFailure(error: unknown): void {
-    const isDenied = error instanceof RollcallError && error.code === "request/forbidden";
+    // An agent also answers 403 if no server can resolve the token, which may well be valid.
+    const reason = reasonOf(error);
+    const isHidden = error instanceof RollcallError && error.code === "request/forbidden";
+    const isDenied = isHidden || reason === "token-unknown" || reason === "permission-denied";
     const problem = isDenied
       ? "The ACL token was deleted or lacks permissions"
       : "Cannot read the instances from the agent";

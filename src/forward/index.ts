@@ -1,6 +1,5 @@
 /** Forwards the connections of a local port to the instances of a service. */
 export { ConnectionSlots } from "./connection-slots.ts";
-export type { SendGet } from "./instance-reader.ts";
 export type { Instance } from "./instance.ts";
 export { openLocalPorts, type LocalPorts, type LocalPortsOptions } from "./local-ports.ts";
 export { relay } from "./relay.ts";

@@ -10,12 +10,10 @@
  * while the primary's agent restarts. If all instances are critical and the service fails open, the
  * failing ones are used, as in DNS.
  */
-import type { Query } from "../encoding/go/index.ts";
-import { classifyError, refused, RollcallError } from "../errors/index.ts";
+import { Api, type ApiRequest, type ApiResponse, type QueryOf } from "../api/index.ts";
+import { refused, RollcallError } from "../errors/index.ts";
 import { deadlineSignal, type Clock } from "../platform/index.ts";
 import {
-  decodeEntries,
-  decodeQueryResult,
   hasAgent,
   hasTag,
   isCritical,
@@ -39,20 +37,12 @@ const LEFT_MAX_MS = 600_000;
 /** How long such an agent has after its return to register the instance again. */
 const RETURNED_MAX_MS = 30_000;
 
-export interface AgentResponse {
-  readonly status: number;
-  readonly body: string;
-  /** The value of the `X-Consul-Index` header, or 0 without it. */
-  readonly index: bigint;
-  /** The headers, by their names in lower case. */
-  readonly headers: ReadonlyMap<string, string>;
-}
-/** Sends a GET request to the agent. It throws only if there is no response. */
-export type SendGet = (path: string, query: Query, signal: AbortSignal) => Promise<AgentResponse>;
+/** The datacenter or the peer to ask, and whether any server may answer. */
+type Scope = Pick<QueryOf<"GET /v1/health/service/:service">, "dc" | "peer" | "stale">;
 
 export interface InstanceReaderOptions {
   readonly clock: Clock;
-  readonly get: SendGet;
+  readonly api: Api;
   readonly settings: UpstreamSettings;
   /** Whether the instances are the service's sidecars. Only passing sidecars are ever used. */
   readonly isMesh: boolean;
@@ -97,11 +87,12 @@ interface Lookup {
   /** The entries in any state. Undefined for a prepared query, which returns only healthy ones. */
   readonly all?: readonly Entry[];
   readonly exists: boolean;
-  readonly index: bigint;
+  readonly index: number;
 }
 
 export class InstanceReader {
   readonly #options: InstanceReaderOptions;
+  readonly #api = new Api((request) => this.#send(request));
   #latest: readonly Remembered[];
   /**
    * The instances in use because the service fails open, or undefined unless all are failing. They
@@ -119,17 +110,14 @@ export class InstanceReader {
    * Returns the current list, and the index for the next read. An index other than 0 makes the read
    * wait for a change.
    *
-   * @throws {Error} if the list cannot be read; `request/forbidden` if the token is at fault
+   * @throws {Error} if the list cannot be read
    */
   async read(
-    { index, allowsStale }: { readonly index: bigint; readonly allowsStale: boolean },
+    { index, allowsStale }: { readonly index: number; readonly allowsStale: boolean },
     signal: AbortSignal,
-  ): Promise<InstanceList & { readonly index: bigint }> {
+  ): Promise<InstanceList & { readonly index: number }> {
     const { kind, datacenter } = this.#options.settings;
-    const query: Query = [
-      ...(datacenter === "" ? [] : [["dc", datacenter] as const]),
-      ...(allowsStale ? [["stale", ""] as const] : []),
-    ];
+    const query = { dc: datacenter || undefined, stale: allowsStale };
     const lookup = await (kind === "service"
       ? this.#lookUpService(query, index, signal)
       : this.#executeQuery(query, signal));
@@ -164,58 +152,63 @@ export class InstanceReader {
     return { state, instances, index: lookup.index };
   }
 
-  async #lookUpService(scope: Query, index: bigint, signal: AbortSignal): Promise<Lookup> {
+  async #lookUpService(scope: Scope, index: number, signal: AbortSignal): Promise<Lookup> {
     const { settings, isMesh } = this.#options;
     const { name, tag } = settings;
-    const blocking: Query = [
-      ["index", String(index)],
-      ["wait", `${this.#failing === undefined ? WAIT_S : FAILING_WAIT_S}s`],
-    ];
+    const wait = `${this.#failing === undefined ? WAIT_S : FAILING_WAIT_S}s`;
+    const query = index === 0 ? scope : { ...scope, index, wait };
     // The agent could select by tag and status. But the result would not tell why an instance is
     // missing, and whether the ACLs have really hidden one.
-    const path = `/v1/health/${isMesh ? "connect" : "service"}/${name}`;
-    const response = await this.#get(path, index === 0n ? scope : [...scope, ...blocking], signal);
-    const all = this.#requireVisible(response, decodeEntries(bodyOf(response)));
+    const endpoint = `GET /v1/health/${isMesh ? "connect" : "service"}/:service` as const;
+    const response = await this.#api.request(endpoint, { path: name, query, signal });
+    const all = this.#requireVisible(response, response.value());
 
     const usable = all.filter((entry) => hasTag(entry, tag) && !isCritical(entry));
     const isWarning = !isMesh && !usable.some(isPassing);
     const healthy = isWarning ? usable : usable.filter(isPassing);
     const exists = all.length > 0;
-    return { service: name, healthy, isWarning, all, exists, index: response.index };
+    return { service: name, healthy, isWarning, all, exists, index: Number(response.index) };
   }
 
   /** Returns no instance unless the service fails open. A Consul agent ignores the parameter. */
-  async #readFailingOpen(scope: Query, signal: AbortSignal): Promise<readonly Instance[]> {
+  async #readFailingOpen(scope: Scope, signal: AbortSignal): Promise<readonly Instance[]> {
     const { name, tag } = this.#options.settings;
-    const tags: Query = tag === "" ? [] : [["tag", tag]];
-    const query: Query = [...scope, ...tags, ["passing", ""], ["fail-open", ""]];
+    const query = { ...scope, tag: tag || undefined, passing: true, "fail-open": true };
     try {
-      const response = await this.#get(`/v1/health/service/${name}`, query, signal);
-      return (decodeEntries(bodyOf(response)) ?? []).map((entry) => toInstance(entry, name));
+      const entries = await this.#api.call("GET /v1/health/service/:service", {
+        path: name,
+        query,
+        signal,
+      });
+      return (entries ?? []).map((entry) => toInstance(entry, name));
     } catch {
       // An error would keep the earlier list in use, which can name an instance that has failed.
       return this.#failing ?? [];
     }
   }
 
-  async #executeQuery(scope: Query, signal: AbortSignal): Promise<Lookup> {
+  async #executeQuery(scope: Scope, signal: AbortSignal): Promise<Lookup> {
     const { settings, isMesh } = this.#options;
-    const query: Query = isMesh ? [["connect", "true"], ...scope] : scope;
-    const response = await this.#get(`/v1/query/${settings.name}/execute`, query, signal);
+    const request = {
+      path: settings.name,
+      query: { ...scope, connect: isMesh && "true" },
+      signal,
+    } as const;
+    const response = await this.#api.request("GET /v1/query/:query/execute", request);
     if (response.status === 404) {
       this.#latest = [];
-      return { service: "", healthy: [], exists: false, index: 0n };
+      return { service: "", healthy: [], exists: false, index: 0 };
     }
 
-    const { Service, Nodes } = decodeQueryResult(bodyOf(response));
+    const { Service, Nodes } = response.value();
     const healthy = this.#requireVisible(response, Nodes);
-    return { service: Service, healthy, exists: true, index: 0n };
+    return { service: Service, healthy, exists: true, index: 0 };
   }
 
   /** @throws {RollcallError} if the ACLs have emptied the result, and there is a list to keep */
-  #requireVisible(response: AgentResponse, entries: readonly Entry[] | null): readonly Entry[] {
+  #requireVisible({ isPartial }: ApiResponse, entries: readonly Entry[] | null): readonly Entry[] {
     const hasList = this.#latest.length > 0 || (this.#failing ?? []).length > 0;
-    if (isFiltered(response) && (entries ?? []).length === 0 && hasList) {
+    if (isPartial && (entries ?? []).length === 0 && hasList) {
       const text = "the token needs service:read on the service, and node:read on its nodes";
       throw new RollcallError("request/forbidden", text);
     }
@@ -232,8 +225,8 @@ export class InstanceReader {
     const first = earlier[0]?.instance;
     if (first === undefined) return [];
     const { service } = first;
-    const path = `/v1/health/service/${service}`;
-    const all = known ?? decodeEntries(bodyOf(await this.#get(path, scopeOf(first), signal)));
+    const request = { path: service, query: scopeOf(first), signal };
+    const all = known ?? (await this.#api.call("GET /v1/health/service/:service", request));
     const entries = new Map((all ?? []).map((one) => [keyOf(toInstance(one, service)), one]));
 
     const kept: Remembered[] = [];
@@ -266,23 +259,22 @@ export class InstanceReader {
   async #findExpiry(missing: Remembered, signal: AbortSignal): Promise<number> {
     if (!missing.hasAgent) return -Infinity;
     const { instance, expiresAtMs } = missing;
-    const response = await this.#get(
-      `/v1/catalog/node/${instance.node}`,
-      scopeOf(instance),
-      signal,
-    );
+    const request = { path: instance.node, query: scopeOf(instance), signal };
+    const response = await this.#api.request("GET /v1/catalog/node/:node", request);
     const nowMs = this.#options.clock.now();
-    const hasLeft = bodyOf(response).trim() === "null" && !isFiltered(response);
+    const hasLeft = response.value() === null && !response.isPartial;
     if (hasLeft) return expiresAtMs ?? nowMs + LEFT_MAX_MS;
     // A node that returns is in the catalog before its services are.
     return Math.min(expiresAtMs ?? -Infinity, nowMs + RETURNED_MAX_MS);
   }
 
-  async #get(path: string, query: Query, signal: AbortSignal): Promise<AgentResponse> {
+  async #send({ signal, ...request }: ApiRequest): Promise<ApiResponse> {
     using deadline = deadlineSignal(this.#options.clock, REQUEST_TIMEOUT_MS, { signal });
-    return await this.#options.get(path, query, deadline.signal).catch((error: unknown) => {
-      throw deadline.signal.aborted ? refused("the agent did not respond in time") : error;
-    });
+    return await this.#options.api
+      .send({ ...request, signal: deadline.signal })
+      .catch((error: unknown) => {
+        throw deadline.signal.aborted ? refused("the agent did not respond in time") : error;
+      });
   }
 }
 
@@ -291,18 +283,5 @@ const remember = (entry: Entry, service: string, isBackup: boolean): Remembered 
   hasAgent: hasAgent(entry),
 });
 
-const isFiltered = ({ headers }: AgentResponse): boolean =>
-  headers.get("x-consul-results-filtered-by-acls") === "true";
-
-const scopeOf = ({ peer, datacenter }: Instance): Query =>
-  peer === "" ? [["dc", datacenter]] : [["peer", peer]];
-
-/** @throws {RollcallError} unless the status is 200 */
-function bodyOf({ status, body }: AgentResponse): string {
-  if (status === 200) return body;
-  const text = `Unexpected response code: ${status} (${body.trim()})`;
-  // An agent also answers 403 if no server can resolve the token, which may well be valid.
-  const { reason } = classifyError(body);
-  const isDenied = reason === "token-unknown" || reason === "permission-denied";
-  throw isDenied ? new RollcallError("request/forbidden", text) : refused(text);
-}
+const scopeOf = ({ peer, datacenter }: Instance): Scope =>
+  peer === "" ? { dc: datacenter } : { peer };

@@ -1,45 +1,9 @@
 /** The instances of an upstream, and the entries of the HTTP API that describe them. */
-import {
-  foldCase,
-  int,
-  isMaintenance,
-  jsonDecoder,
-  list,
-  SERF_HEALTH,
-  struct,
-  text,
-  type Static,
-} from "../model/index.ts";
+import { foldCase, isMaintenance, SERF_HEALTH, type CheckServiceNode } from "../model/index.ts";
 import { hostPort } from "../platform/index.ts";
 import type { Target } from "./balancer.ts";
 
-const Check = struct("HealthCheck", {
-  CheckID: text(),
-  ServiceID: text(),
-  Type: text(),
-  Status: text(),
-  Output: text(),
-});
-const Entry = struct("ServiceEntry", {
-  Node: struct("Node", { Node: text(), Address: text(), Datacenter: text() }),
-  Service: struct("Service", {
-    ID: text(),
-    Service: text(),
-    PeerName: text(),
-    Tags: list(text()),
-    Address: text(),
-    Port: int(),
-    Weights: struct("Weights", { Passing: int(), Warning: int() }),
-  }),
-  Checks: list(Check),
-});
-export type Entry = Static<typeof Entry>;
-
-export const decodeEntries = jsonDecoder(list(Entry), { unknown: "ignore" });
-export const decodeQueryResult = jsonDecoder(
-  struct("PreparedQueryExecuteResponse", { Service: text(), Nodes: list(Entry) }),
-  { unknown: "ignore" },
-);
+export type Entry = CheckServiceNode;
 
 export interface Instance extends Target {
   /** The service that was looked up. In the mesh, the instance is a sidecar of that service. */

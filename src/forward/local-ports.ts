@@ -1,8 +1,9 @@
 /** The local ports of `rollcall forward` and `rollcall run -upstream`. */
+import type { Api } from "../api/index.ts";
 import { DisposableScope, hostPort, type Logger, type Platform } from "../platform/index.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
 import { DrainingInstances } from "./draining-instances.ts";
-import type { InstanceList, SendGet } from "./instance-reader.ts";
+import type { InstanceList } from "./instance-reader.ts";
 import type { StateFile } from "./saved-instances.ts";
 import type { TrafficTable } from "./traffic.ts";
 import { labelOf, type UpstreamSettings } from "./upstream-settings.ts";
@@ -12,7 +13,7 @@ export interface LocalPortsOptions {
   readonly platform: Platform;
   readonly logger: Logger;
   readonly traffic: TrafficTable;
-  readonly get: SendGet;
+  readonly api: Api;
   readonly upstreams: readonly UpstreamSettings[];
   /** How long open connections may take to finish when the ports close. */
   readonly drainMs: number;
@@ -35,11 +36,11 @@ export interface LocalPorts extends AsyncDisposable {
  * @throws {RollcallError} `net/bind`; no connection has been forwarded then
  */
 export async function openLocalPorts(options: LocalPortsOptions): Promise<LocalPorts> {
-  const { platform, logger, get } = options;
+  const { platform, logger, api } = options;
   const slots = new ConnectionSlots(platform, logger);
   const scope = new DisposableScope();
-  const draining = scope.use(new DrainingInstances(platform.clock, get));
-  const shared = { platform, logger, get, slots, draining };
+  const draining = scope.use(new DrainingInstances(platform.clock, api));
+  const shared = { platform, logger, api, slots, draining };
   const ports: { readonly title: string; readonly upstream: Upstream }[] = [];
   try {
     for (const settings of options.upstreams) {

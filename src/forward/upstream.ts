@@ -4,6 +4,7 @@
  * leaves the list.
  */
 import type { Duplex } from "node:stream";
+import type { Api } from "../api/index.ts";
 import { messageOf } from "../errors/index.ts";
 import {
   deadlineSignal,
@@ -20,7 +21,7 @@ import { Balancer, type Connection } from "./balancer.ts";
 import type { ConnectionSlots } from "./connection-slots.ts";
 import type { DrainingInstances } from "./draining-instances.ts";
 import { FIRST_ANSWER_MS, followInstances } from "./follow-instances.ts";
-import type { InstanceList, SendGet } from "./instance-reader.ts";
+import type { InstanceList } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
 import { relay } from "./relay.ts";
 import type { StateFile } from "./saved-instances.ts";
@@ -32,7 +33,7 @@ export interface UpstreamOptions {
   readonly logger: Logger;
   readonly traffic: Traffic;
   readonly slots: ConnectionSlots;
-  readonly get: SendGet;
+  readonly api: Api;
   readonly settings: UpstreamSettings;
   readonly draining?: DrainingInstances;
   /** The file for the latest instances. Without it, nothing is saved. */

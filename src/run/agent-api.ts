@@ -1,12 +1,20 @@
 /** Requests to the local agent, each with a deadline and with errors that say what to do. */
+import {
+  Api,
+  type ApiRequest,
+  type ApiResponse,
+  type Endpoint,
+  type RawResponse,
+  type ValueOf,
+} from "../api/index.ts";
 import { classifyError, messageOf } from "../errors/index.ts";
 import { deadlineSignal } from "../platform/index.ts";
-import { RunError, type AgentRequest, type AgentResponse, type RunOptions } from "./run-options.ts";
+import { RunError, type RunOptions } from "./run-options.ts";
 
-interface Call extends Omit<AgentRequest, "token" | "signal"> {
+interface Limits {
   /** The permission that an error names if the agent denies the request. */
   readonly needs: string;
-  readonly token?: string;
+  readonly token?: string | undefined;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -21,16 +29,19 @@ export class AgentApi {
   }
 
   /**
-   * Returns a response with the status 200 or 404.
-   *
-   * @throws {RunError} for any other status, or if there is no response in time
+   * Returns a client whose responses have the status 200 or 404. Its requests throw a `RunError`
+   * for any other status, or if there is no response in time.
    */
-  async call({ needs, timeoutMs, ...call }: Call): Promise<AgentResponse> {
+  within(limits: Limits): Api {
+    return new Api((request) => this.#send(request, limits));
+  }
+
+  async #send(request: ApiRequest, { needs, timeoutMs, ...limits }: Limits): Promise<RawResponse> {
     const { platform, send, readToken } = this.#options;
-    const token = call.token ?? this.token ?? (await readToken());
-    using deadline = deadlineSignal(platform.clock, timeoutMs, { signal: call.signal });
+    const token = limits.token ?? this.token ?? (await readToken());
+    using deadline = deadlineSignal(platform.clock, timeoutMs, { signal: limits.signal });
     const { signal } = deadline;
-    const response = await send({ ...call, token, signal }).catch((error: unknown) => {
+    const response = await send({ ...request, token, signal }).catch((error: unknown) => {
       const text = signal.aborted
         ? "the agent did not respond in time; it may be waiting for the servers"
         : `cannot reach the agent: ${messageOf(error)}`;
@@ -60,10 +71,13 @@ export class AgentApi {
 export const lacksPermission = (needs: string): RunError =>
   new RunError(`the ACL token needs ${needs}`);
 
-/** @throws {RunError} if the body is not JSON, as when another server has the agent's address */
-export function parseResponse({ body }: AgentResponse): unknown {
+/**
+ * @throws {RunError} if the body does not fit its route, as when another server has the agent's
+ *   address
+ */
+export function parseResponse<E extends Endpoint>(response: ApiResponse<E>): ValueOf<E> {
   try {
-    return JSON.parse(body);
+    return response.value();
   } catch {
     throw new RunError("the response is not from an agent; check the agent's address");
   }

@@ -1,6 +1,5 @@
 export {
   RunError,
-  type AgentRequest,
   type App,
   type AppEnd,
   type AppProcess,

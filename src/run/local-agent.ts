@@ -1,6 +1,6 @@
 /** The requests by which a wrapper registers its instance. Each throws a `RunError` if it fails. */
-import type { HealthCheck } from "@rollcall/client";
-import type { Query } from "../encoding/go/index.ts";
+import type { Api } from "../api/index.ts";
+import type { HealthCheck } from "../model/index.ts";
 import { classifyProcessOutput, runCheckId } from "../status/index.ts";
 import { parseResponse, type AgentApi } from "./agent-api.ts";
 import { probeIdsOf } from "./definition.ts";
@@ -15,9 +15,6 @@ const TIMEOUT_MS = 3000;
 /** Early in an outage, an agent can wait seven seconds for the servers to confirm a token. */
 const ANNOUNCE_TIMEOUT_MS = 10_000;
 
-type Registered = Readonly<{ Service: string; Address: string; Port: number }>;
-type Member = Readonly<{ Name: string; Addr: string }>;
-
 export class LocalAgent implements Disposable {
   readonly #api: AgentApi;
   readonly #options: RunOptions;
@@ -30,9 +27,9 @@ export class LocalAgent implements Disposable {
 
   /** Returns the checks of the instance. The list is empty if the token can't see them. */
   async readChecks(token: string): Promise<readonly HealthCheck[]> {
-    const query: Query = [["filter", `ServiceID == "${this.#options.service.ID}"`]];
-    const checks = parseResponse(await this.#call("GET", "checks", token, { query }));
-    return Object.values((checks ?? {}) as Record<string, HealthCheck>);
+    const query = { filter: `ServiceID == "${this.#options.service.ID}"` };
+    const response = await this.#as(token).request("GET /v1/agent/checks", { query });
+    return Object.values(parseResponse(response) ?? {});
   }
 
   /** Returns the address that lookups return for the node, or loopback if it is hidden. */
@@ -41,7 +38,7 @@ export class LocalAgent implements Disposable {
     if (probe === undefined && service.Address === "") return "";
 
     // `/v1/agent/self` needs `agent:read`, and the catalog needs the servers.
-    const members = parseResponse(await this.#call("GET", "members", token)) as Member[] | null;
+    const members = parseResponse(await this.#as(token).request("GET /v1/agent/members"));
     const address = members?.find(({ Name }) => Name === node)?.Addr;
     if (address === undefined && service.Address === "") {
       log(`Warning: probing ${LOOPBACK}, because the ACL token lacks node:read on ${node}`);
@@ -61,10 +58,10 @@ export class LocalAgent implements Disposable {
     token: string,
   ): Promise<{ isRegistered: boolean; conflict?: string }> {
     const { ID, Name, Address, Port } = this.#options.service;
-    const response = await this.#call("GET", `service/${ID}`, token);
+    const response = await this.#as(token).request("GET /v1/agent/service/:service", { path: ID });
     if (response.status === 404) return { isRegistered: false };
 
-    const other = parseResponse(response) as Registered;
+    const other = parseResponse(response);
     const hasCrashed = own !== undefined && classifyProcessOutput(own.Output) === "crashed";
     const isSamePlace = other.Address === Address && other.Port === Port;
     if (other.Service !== Name || !(isSamePlace || hasCrashed)) {
@@ -90,45 +87,37 @@ export class LocalAgent implements Disposable {
   /** Resolves if the servers have a leader and know the token. The agent's cache can't tell. */
   async confirmToken(token: string): Promise<void> {
     const { ID, Name } = this.#options.service;
-    await this.#api.call({
-      method: "GET",
-      path: `/v1/health/service/${Name}`,
-      query: [
-        ["consistent", ""],
-        ["filter", `Service.ID == "${ID}"`],
-      ],
-      isVisit: true,
-      token,
-      needs: `service:read on ${Name}`,
-      timeoutMs: TIMEOUT_MS,
-      signal: this.#disposal.signal,
-    });
+    const query = { consistent: true, filter: `Service.ID == "${ID}"` };
+    const api = this.#as(token, { needs: `service:read on ${Name}` });
+    await api.request("GET /v1/health/service/:service", { path: Name, query, isVisit: true });
   }
 
   async register(definition: object, token: string): Promise<void> {
-    await this.#call("PUT", "service/register", token, { body: JSON.stringify(definition) });
+    const body = JSON.stringify(definition);
+    await this.#as(token).request("PUT /v1/agent/service/register", { body });
   }
 
   async deregister(token: string): Promise<void> {
-    await this.#call("PUT", `service/deregister/${this.#options.service.ID}`, token);
+    const path = this.#options.service.ID;
+    await this.#as(token).request("PUT /v1/agent/service/deregister/:service", { path });
   }
 
   /** Makes the process check critical with this output, or passing without one. */
   async updateProcessCheck(failure: string | undefined, token: string): Promise<void> {
     const Status = failure === undefined ? "passing" : "critical";
     const body = JSON.stringify({ Status, Output: failure ?? "" });
-    const path = `check/update/${runCheckId(this.#options.service.ID)}`;
-    await this.#call("PUT", path, token, { body });
+    const path = runCheckId(this.#options.service.ID);
+    await this.#as(token).request("PUT /v1/agent/check/update/:check", { path, body });
   }
 
   /** Announces by gossip that the instance is about to stop. A Consul agent ignores the request. */
   async announceDrain(): Promise<void> {
-    const path = `drain/${this.#options.service.ID}`;
-    await this.#call("PUT", path, this.#api.token ?? "", { timeoutMs: ANNOUNCE_TIMEOUT_MS });
+    const api = this.#as(this.#api.token ?? "", { timeoutMs: ANNOUNCE_TIMEOUT_MS });
+    await api.request("PUT /v1/agent/drain/:service", { path: this.#options.service.ID });
   }
 
   async deregisterCheck(id: string, token: string): Promise<void> {
-    await this.#call("PUT", `check/deregister/${id}`, token);
+    await this.#as(token).request("PUT /v1/agent/check/deregister/:check", { path: id });
   }
 
   /** Aborts the pending request, and all later ones. */
@@ -136,15 +125,10 @@ export class LocalAgent implements Disposable {
     this.#disposal.abort();
   }
 
-  #call(
-    method: "GET" | "PUT",
-    path: string,
-    token: string,
-    rest?: { query?: Query; body?: string; timeoutMs?: number },
-  ) {
+  #as(token: string, rest?: { needs?: string; timeoutMs?: number }): Api {
     const { Name, Connect } = this.#options.service;
     const needs = `service:write on ${Name}${Connect ? ", and on its sidecar if it has one" : ""}`;
     const limits = { timeoutMs: TIMEOUT_MS, signal: this.#disposal.signal };
-    return this.#api.call({ method, path: `/v1/agent/${path}`, token, needs, ...limits, ...rest });
+    return this.#api.within({ token, needs, ...limits, ...rest });
   }
 }

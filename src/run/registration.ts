@@ -3,9 +3,8 @@
  * reports the probes, and sends whatever differs from what the instance wants. Nothing else waits
  * for the agent for more than a moment, so an agent that is down never holds up the app.
  */
-import type { HealthCheck } from "@rollcall/client";
 import { messageOf } from "../errors/index.ts";
-import { DRAIN_NOTICE_MS } from "../model/index.ts";
+import { DRAIN_NOTICE_MS, type HealthCheck } from "../model/index.ts";
 import { alignedDelayMs, pause, waitAtMost, type IpAddress } from "../platform/index.ts";
 import { runCheckId } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";

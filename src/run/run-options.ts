@@ -1,5 +1,5 @@
 /** What `runService` needs from its caller: an app, a way to reach the agent, and the timings. */
-import type { Query } from "../encoding/go/index.ts";
+import type { Send } from "../api/index.ts";
 import type { Platform } from "../platform/index.ts";
 import type { Settings } from "../status/index.ts";
 
@@ -24,7 +24,7 @@ export interface RunOptions extends Timings {
   /** Where to save the instance's state. It need not exist. Without one, nothing is saved. */
   readonly stateDirectory: string | undefined;
   /** Sends a request to the local agent. It rejects only if there is no response. */
-  readonly send: (request: AgentRequest) => Promise<AgentResponse>;
+  readonly send: Send;
   /**
    * Returns the ACL token that a new wrapper would get, or "" for none. It is called every second,
    * and rejects while the token's file is unusable.
@@ -97,29 +97,6 @@ export interface AppEnd {
   readonly code: number;
   /** A text that follows "The app", such as "exited with status 3" or "was killed by SIGKILL". */
   readonly text: string;
-}
-
-export interface AgentRequest {
-  readonly method: "GET" | "PUT";
-  /** The path without percent-encoding, such as `/v1/kv/a b`. */
-  readonly path: string;
-  readonly query?: Query;
-  readonly body?: string;
-  readonly token: string;
-  /** Whether to send `X-Rollcall-Visit`, so that a service doesn't count as its own caller. */
-  readonly isVisit?: boolean;
-  /** The size at which to stop reading the response's body; see `isTooLarge`. */
-  readonly bodyMaxBytes?: number;
-  readonly signal: AbortSignal;
-}
-
-export interface AgentResponse {
-  readonly status: number;
-  readonly body: string;
-  /** Whether the body exceeds `bodyMaxBytes`. `body` is then "". */
-  readonly isTooLarge?: boolean;
-  /** Callers pass names in lower case. */
-  readonly headers: { get(name: string): string | null | undefined };
 }
 
 /** An expected failure, with a message for the user. */

@@ -37,7 +37,7 @@ export class Agent {
 
   /** Returns the agent's configuration, member record and statistics. Needs `agent:read`. */
   async self(options: CallOptions = {}): Promise<Readonly<Record<string, unknown>>> {
-    return (await this.#transport.call("GET /v1/agent/self", options)).value ?? {};
+    return { ...(await this.#transport.call("GET /v1/agent/self", options)).value };
   }
 
   /**

@@ -50,9 +50,12 @@ const optionalField = (label: string, value: string, columns?: number): readonly
 
 const authMethodKind = defineKind({
   name: "auth method",
-  path: "/v1/acl/auth-method",
-  listPath: "/v1/acl/auth-methods",
-  namePath: "/v1/acl/auth-method",
+  list: (api, query) => api.call("GET /v1/acl/auth-methods", { query }),
+  read: (api, path) => api.callIfFound("GET /v1/acl/auth-method/:method", { path }),
+  readByName: (api, path) => api.callIfFound("GET /v1/acl/auth-method/:method", { path }),
+  create: (api, body) => api.call("PUT /v1/acl/auth-method", { body }),
+  update: (api, path, body) => api.call("PUT /v1/acl/auth-method/:method", { path, body }),
+  remove: (api, path) => api.call("DELETE /v1/acl/auth-method/:method", { path }),
   schema: AclAuthMethod,
   entry: AclAuthMethodListStub,
   selectors: ["name"],

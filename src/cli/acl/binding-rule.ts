@@ -37,8 +37,11 @@ const formatDetails = (rule: AclBindingRule, withMetadata: boolean): readonly st
 const bindingRuleKind = defineKind({
   name: "binding rule",
   describeUnknownId: (prefix) => `no such rule ID with prefix: ${prefix}: ACL not found`,
-  path: "/v1/acl/binding-rule",
-  listPath: "/v1/acl/binding-rules",
+  list: (api, query) => api.call("GET /v1/acl/binding-rules", { query }),
+  read: (api, path) => api.callIfFound("GET /v1/acl/binding-rule/:rule", { path }),
+  create: (api, body) => api.call("PUT /v1/acl/binding-rule", { body }),
+  update: (api, path, body) => api.call("PUT /v1/acl/binding-rule/:rule", { path, body }),
+  remove: (api, path) => api.call("DELETE /v1/acl/binding-rule/:rule", { path }),
   schema: AclBindingRule,
   entry: AclBindingRule,
   selectors: ["id"],
@@ -161,7 +164,7 @@ Usage: rollcall acl binding-rule update -id ID [options]
       : {
           ...current,
           Description: given.Description || current.Description,
-          // Consul 1.8 changes the type to "service" if the flag is missing.
+          // Without the flag, the rule keeps its type instead of getting the default.
           BindType: flags.text("bind-type") || current.BindType,
           BindName: given.BindName || current.BindName,
           BindVars: given.BindVars ?? current.BindVars,

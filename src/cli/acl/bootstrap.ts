@@ -39,7 +39,7 @@ Usage: rollcall acl bootstrap [options] [FILE]
       .trim();
     const request =
       secret === undefined ? {} : { body: `${JSON.stringify({ BootstrapSecret })}\n` };
-    const creating = api.fetch("PUT", "/v1/acl/bootstrap", request).then(tokenKind.decode);
+    const creating = api.call("PUT /v1/acl/bootstrap", request);
     const token = await prefixErrors(ERROR_PREFIX, creating.catch(addResetSteps));
     printRecord(context, tokenKind, token);
     return 0;

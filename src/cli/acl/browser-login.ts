@@ -4,20 +4,16 @@
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import {
-  AclOidcAuthUrl,
   AclOidcAuthUrlParams,
   AclOidcCallbackParams,
   createUuid,
-  jsonDecoder,
   jsonEncoder,
   type AclToken,
 } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { abortOnSignal, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
-import { tokenKind } from "./token-kind.ts";
 
 const encodeStart = jsonEncoder(AclOidcAuthUrlParams);
-const decodeUrl = jsonDecoder(AclOidcAuthUrl, { unknown: "ignore" });
 const encodeCallback = jsonEncoder(AclOidcCallbackParams);
 
 /**
@@ -63,8 +59,8 @@ export async function loginWithBrowser(
     }
     const [State, Code] = [query.get("state") ?? "", query.get("code") ?? ""];
     const body = `${encodeCallback({ AuthMethod, State, Code, ClientNonce, Meta })}\n`;
-    const request = api.fetch("POST", "/v1/acl/oidc/callback", { body });
-    return prefixErrors("Error logging in", request.then(tokenKind.decode));
+    const request = api.call("POST /v1/acl/oidc/callback", { body });
+    return prefixErrors("Error logging in", request);
   };
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const url = new URL(request.url ?? "", "http://localhost");
@@ -97,7 +93,7 @@ export async function loginWithBrowser(
 
   const RedirectURI = `http://${address}${CALLBACK_PATH}`;
   const body = `${encodeStart({ AuthMethod, RedirectURI, ClientNonce, Meta })}\n`;
-  const starting = api.fetch("POST", "/v1/acl/oidc/auth-url", { body }).then(decodeUrl);
+  const starting = api.call("POST /v1/acl/oidc/auth-url", { body });
   const { AuthURL } = await prefixErrors("Error logging in", starting);
   stderr(`Open this page in a browser to log in:\n\n    ${AuthURL}\n\n`);
   // Awaited here: the end of this function closes the listener.

@@ -9,7 +9,6 @@ import {
 } from "../../acl/index.ts";
 import {
   AclRole,
-  jsonDecoder,
   jsonEncoder,
   list,
   struct,
@@ -28,7 +27,10 @@ import {
 import { Policy } from "./policy-kind.ts";
 import { formatTokenHead, Token } from "./token-kind.ts";
 
-/** A token with its policies and roles. `ExpandedPolicies` includes the policies of the roles. */
+/**
+ * A token with its policies and roles, in the order in which -format=json prints the fields.
+ * `ExpandedPolicies` includes the policies of the roles.
+ */
 const ExpandedToken = struct("ACLTokenExpanded", {
   ExpandedPolicies: list(Policy),
   ExpandedRoles: list(AclRole),
@@ -40,7 +42,6 @@ const ExpandedToken = struct("ACLTokenExpanded", {
   ...Token.properties,
 });
 type ExpandedToken = Static<typeof ExpandedToken>;
-const decodeExpanded = jsonDecoder(ExpandedToken, { unknown: "ignore" });
 export const expandedTokenToJson = jsonEncoder(ExpandedToken, "pretty");
 
 /**
@@ -49,8 +50,8 @@ export const expandedTokenToJson = jsonEncoder(ExpandedToken, "pretty");
  * @throws {Failure}
  */
 export async function readExpandedToken(api: ApiClient, id: string): Promise<ExpandedToken> {
-  const reading = api.fetch("GET", `/v1/acl/token/${id}`, { query: [["expanded", "true"]] });
-  const token = await prefixErrors(`Error reading token "${id}"`, reading.then(decodeExpanded));
+  const reading = api.call("GET /v1/acl/token/:accessor?expanded=true", { path: id });
+  const token = await prefixErrors(`Error reading token "${id}"`, reading);
   if (token.ResolvedByAgent !== "") return token;
   throw new Failure("-expanded requires an agent running Rollcall, or Consul 1.12 or later");
 }

@@ -1,13 +1,10 @@
 /** `rollcall acl explain`: tells which rule allows or denies an access. */
-import { AclExplanation, jsonDecoder, list } from "../../model/index.ts";
+import type { AclExplanation } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { failWithUsage } from "../base/command-usage.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-
-const decode = jsonDecoder(AclExplanation, { unknown: "ignore" });
-const decodeList = jsonDecoder(list(AclExplanation), { unknown: "ignore" });
 
 /** The exit code if the access is denied. 1 is an error. */
 const DENIED = 2;
@@ -48,20 +45,17 @@ Usage: rollcall acl explain [options] RESOURCE [NAME] ACCESS
     }
     const name = args.length === 3 ? (args[1] ?? "") : "";
     using api = await createApiClient(context);
-    const get = (path: string, query: readonly (readonly [string, string])[] = []) =>
-      prefixErrors(
-        "Failed to explain the permission",
-        api.fetch("GET", path, {
-          query: [["resource", resource], ["name", name], ["access", access], ...query],
-        }),
-      );
+    const query = { resource, name, access };
+    const errorPrefix = "Failed to explain the permission";
     if (flags.bool("who")) {
-      const tokens = decodeList(await get("/v1/acl/explain/tokens")) ?? [];
+      const listing = api.call("GET /v1/acl/explain/tokens", { query });
+      const tokens = (await prefixErrors(errorPrefix, listing)) ?? [];
       for (const token of tokens) stdout(`${describeToken(token)}\n    ${describeReason(token)}\n`);
       return tokens.length > 0 ? 0 : DENIED;
     }
     const accessor = flags.text("accessor");
-    const explanation = decode(await get("/v1/acl/explain", [["accessor", accessor]]));
+    const request = api.call("GET /v1/acl/explain", { query: { ...query, accessor } });
+    const explanation = await prefixErrors(errorPrefix, request);
     const { Allowed } = explanation;
     const subject = name === "" ? `${resource}:${access}` : `${resource}:${access} on "${name}"`;
     stdout(

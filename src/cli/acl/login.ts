@@ -14,7 +14,6 @@ import {
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { DEFAULT_CALLBACK_ADDRESS, loginWithBrowser } from "./browser-login.ts";
-import { tokenKind } from "./token-kind.ts";
 
 const encodeLogin = jsonEncoder(
   struct("ACLLoginParams", {
@@ -100,8 +99,8 @@ async function readBearerToken({ flags, platform }: CommandContext): Promise<str
 }
 
 function sendLogin(api: ApiClient, login: Parameters<typeof encodeLogin>[0]): Promise<AclToken> {
-  const loggingIn = api.fetch("POST", "/v1/acl/login", { body: `${encodeLogin(login)}\n` });
-  return prefixErrors("Error logging in", loggingIn.then(tokenKind.decode));
+  const loggingIn = api.call("POST /v1/acl/login", { body: `${encodeLogin(login)}\n` });
+  return prefixErrors("Error logging in", loggingIn);
 }
 
 /** Writes a secret to a file that only its owner can read. */
@@ -122,7 +121,7 @@ Usage: rollcall logout [options]
   async run(context) {
     checkNoArguments(context.args);
     using api = await createApiClient(context);
-    await prefixErrors("Error destroying token", api.fetch("POST", "/v1/acl/logout"));
+    await prefixErrors("Error destroying token", api.call("POST /v1/acl/logout"));
     return 0;
   },
 };

@@ -3,7 +3,6 @@ import { messageOf, refused } from "../../errors/index.ts";
 import {
   AclPolicy,
   AclPolicyListStub,
-  jsonDecoder,
   list,
   struct,
   text,
@@ -24,19 +23,21 @@ export type Policy = Static<typeof Policy>;
 const datacentersOf = ({ Datacenters }: { readonly Datacenters: readonly string[] | null }) =>
   formatField("Datacenters", (Datacenters ?? []).join(", "));
 
-const decodePolicy = jsonDecoder(Policy, { unknown: "ignore" });
-
 export async function findPolicy(api: ApiClient, name: string): Promise<Policy | undefined> {
-  const json = await api.fetchIfFound(`/v1/acl/policy/name/${name}`).catch((error: unknown) => {
-    throw refused(`Failed to find policy with name ${name}: ${messageOf(error)}`);
-  });
-  return json === undefined ? undefined : decodePolicy(json);
+  return await api
+    .callIfFound("GET /v1/acl/policy/name/:name", { path: name })
+    .catch((error: unknown) => {
+      throw refused(`Failed to find policy with name ${name}: ${messageOf(error)}`);
+    });
 }
 
 export const policyKind = defineKind({
   name: "policy",
-  path: "/v1/acl/policy",
-  listPath: "/v1/acl/policies",
+  list: (api, query) => api.call("GET /v1/acl/policies", { query }),
+  read: (api, path) => api.call("GET /v1/acl/policy/:policy", { path }),
+  create: (api, body) => api.call("PUT /v1/acl/policy", { body }),
+  update: (api, path, body) => api.call("PUT /v1/acl/policy/:policy", { path, body }),
+  remove: (api, path) => api.call("DELETE /v1/acl/policy/:policy", { path }),
   schema: Policy,
   entry: AclPolicyListStub,
   selectors: ["id", "name"],
@@ -51,7 +52,6 @@ export const policyKind = defineKind({
     if (policy === undefined) throw refused(`No such policy with name: ${name}`);
     return policy.ID;
   },
-  showsNotFound: true,
   format: (policy, withMetadata) =>
     [
       formatField("ID", policy.ID),

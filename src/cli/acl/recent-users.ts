@@ -1,26 +1,19 @@
 /** Shows the tokens in use that depend on an ACL record, before a command deletes the record. */
-import type { Query } from "../../encoding/go/index.ts";
+import { Api } from "../../api/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
-import { jsonDecoder, struct, text, UsageReport } from "../../model/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
-import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import { printable } from "../output/difference.ts";
 import { formatUseTable, lastUseOf, tableOf } from "../usage.ts";
-import { tokenKind } from "./token-kind.ts";
 
 /** The report waits for every server, which must not hold up the revocation of a leaked token. */
 const TIMEOUT_MS = 5000;
 const ROWS_MAX = 10;
-const SINCE = ["since", "30d"] as const;
-
-const decodeReport = jsonDecoder(UsageReport, { unknown: "ignore" });
-const decodeRule = jsonDecoder(struct("Rule", { AuthMethod: text() }), { unknown: "ignore" });
+const since = "30d";
 
 /** `kind` is the name of a `RecordKind`, such as `auth method`. */
 type AclRecord = Readonly<Record<"kind" | "id", string>>;
-/** Returns the body of a response, or undefined for the status 404. */
-type Get = (path: string, query?: Query) => Promise<string | undefined>;
 
 interface Users {
   /** The lines of a table, which has at most `ROWS_MAX` of the `count` rows. */
@@ -63,15 +56,11 @@ export async function describeUsers(
   const timeoutError = () => refused("The servers did not respond in time.");
   using deadline = deadlineSignal(platform.clock, TIMEOUT_MS, { timeoutError });
   const { signal } = deadline;
-  const get: Get = async (path, query = []) => {
-    const { status, body } = await api.send({ method: "GET", path, query, signal });
-    if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
-    return status === 200 ? body : undefined;
-  };
+  const inTime = new Api((request) => api.send({ ...request, signal }));
 
   const { kind } = record;
   const read = kind === "token" || kind === "policy" ? readUses : readDependentTokens;
-  const { table, count, doubt } = await read(get, record).catch((error: unknown) => ({
+  const { table, count, doubt } = await read(inTime, record).catch((error: unknown) => ({
     ...NO_USERS,
     doubt: messageOf(signal.aborted ? signal.reason : error),
   }));
@@ -89,29 +78,30 @@ export async function describeUsers(
   return { warning: `Warning: ${heading}:\n${table.join("\n")}${rest}`, isUsed: true };
 }
 
-async function readUses(get: Get, { kind, id }: AclRecord): Promise<Users> {
-  const json = await get(`/v1/usage/${kind}/${id}`, [SINCE]);
-  if (json === undefined) return NO_USERS;
+async function readUses(api: Api, { kind, id }: AclRecord): Promise<Users> {
+  const endpoint = kind === "token" ? "GET /v1/usage/token/:id" : "GET /v1/usage/policy/:id";
+  const report = await api.callIfFound(endpoint, { path: id, query: { since } });
+  if (report === undefined) return NO_USERS;
 
-  const report = decodeReport(json);
   const uses = report.Uses ?? [];
   const table = formatUseTable({ ...report, Uses: uses.slice(0, ROWS_MAX) });
   return { table, count: uses.length, doubt: report.Verdicts?.[0]?.Reason ?? "" };
 }
 
-async function readDependentTokens(get: Get, { kind, id }: AclRecord): Promise<Users> {
+async function readDependentTokens(api: Api, { kind, id }: AclRecord): Promise<Users> {
   const owner =
     kind === "binding rule"
-      ? decodeRule((await get(`/v1/acl/binding-rule/${id}`)) ?? "{}").AuthMethod
+      ? (await api.callIfFound("GET /v1/acl/binding-rule/:rule", { path: id }))?.AuthMethod
       : id;
-  if (owner === "") return NO_USERS;
+  if (!owner) return NO_USERS;
 
-  const listed = await get(tokenKind.listPath, [[kind === "role" ? "role" : "authmethod", owner]]);
-  const ids = new Set(tokenKind.decodeList(listed ?? "[]")?.map(tokenKind.idOf));
-  const json = ids.size === 0 ? undefined : await get("/v1/usage/list", [["kind", "token"], SINCE]);
-  if (json === undefined) return NO_USERS;
+  const query = kind === "role" ? { role: owner } : { authmethod: owner };
+  const tokens = await api.callIfFound("GET /v1/acl/tokens", { query });
+  const ids = new Set(tokens?.map(({ AccessorID }) => AccessorID));
+  if (ids.size === 0) return NO_USERS;
+  const report = await api.callIfFound("GET /v1/usage/list", { query: { kind: "token", since } });
+  if (report === undefined) return NO_USERS;
 
-  const report = decodeReport(json);
   const verdicts = (report.Verdicts ?? []).filter(({ Name }) => ids.has(Name));
   const rows = verdicts
     .filter(({ Verdict }) => Verdict === "used")

@@ -1,5 +1,4 @@
 /** The commands `read`, `list` and `delete`, which all kinds of ACL records have. */
-import type { Query } from "../../encoding/go/index.ts";
 import type { TSchema } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
@@ -14,6 +13,7 @@ import {
   readRecord,
   requireSelector,
   selectedId,
+  type ListQuery,
   type RecordKind,
 } from "./record-kind.ts";
 import { openAclApi, outputFlags, printList, printRecord } from "./record-output.ts";
@@ -51,7 +51,7 @@ export function createReadCommand<T extends TSchema, S extends TSchema>(
         (selector) => selector === "name" || context.flags.text(selector) === "",
       );
       const record =
-        isNamed && kind.namePath !== undefined
+        isNamed && kind.readByName !== undefined
           ? await readRecord(api, kind, context.flags.text("name"), "name")
           : await readRecord(api, kind, await selectedId(api, kind, context.flags));
       printRecord(context, kind, record);
@@ -64,7 +64,7 @@ export function createListCommand<T extends TSchema, S extends TSchema>(
   kind: RecordKind<T, S>,
   { name, usage, flags }: CommandTexts,
   /** Parameters of the request, by flag. */
-  parameters: Readonly<Record<string, string>> = {},
+  parameters: Readonly<Record<string, keyof ListQuery>> = {},
 ): Command {
   return {
     name,
@@ -72,9 +72,12 @@ export function createListCommand<T extends TSchema, S extends TSchema>(
     flags: [...requestFlags, ...outputFlags, ...flags],
     async run(context) {
       using api = await openAclApi(context);
-      const query: Query = Object.entries(parameters)
-        .map(([option, parameter]) => [parameter, context.flags.text(option)] as const)
-        .filter(([, value]) => value !== "");
+      const query = Object.fromEntries(
+        Object.entries(parameters).map(([option, name]) => [
+          name,
+          context.flags.text(option) || undefined,
+        ]),
+      );
       const entries = await prefixErrors(
         `Failed to retrieve the ${kind.name} list`,
         fetchList(api, kind, query),
@@ -99,8 +102,7 @@ export function createDeleteCommand<T extends TSchema, S extends TSchema>(
       const id = await selectedId(api, kind, context.flags);
       await confirmDeletion(context, api, { kind: kind.name, id });
 
-      const deleting = api.fetch("DELETE", `${kind.path}/${id}`);
-      await prefixErrors(`Error deleting ${kind.name} "${id}"`, deleting);
+      await prefixErrors(`Error deleting ${kind.name} "${id}"`, kind.remove(api, id));
       context.stdout(`${capitalize(kind.name)} "${id}" deleted successfully\n`);
       return 0;
     },

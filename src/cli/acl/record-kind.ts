@@ -1,21 +1,27 @@
 /** A kind of ACL record in Consul's HTTP API, and the requests that all kinds have. */
+import type { Api, QueryOf } from "../../api/index.ts";
 import { refused } from "../../errors/index.ts";
-import type { Query } from "../../encoding/go/index.ts";
-import { jsonDecoder, jsonEncoder, list, type Static, type TSchema } from "../../model/index.ts";
+import { jsonEncoder, list, type Static, type TSchema } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import type { CommandFlags } from "../base/flags.ts";
+
+/** The filters of a list. Tokens have all that the other kinds have. */
+export type ListQuery = QueryOf<"GET /v1/acl/tokens">;
 
 export interface KindDescription<T extends TSchema, S extends TSchema> {
   /** Name of the kind in messages, such as `auth method`. */
   readonly name: string;
   /** Returns the message if no ID has a prefix. Default: `No such role ID with prefix: x`. */
   readonly describeUnknownId?: (prefix: string) => string;
-  /** The path of the endpoint, such as `/v1/acl/role`. The ID or name of a record follows it. */
-  readonly path: string;
-  readonly listPath: string;
-  /** Path of a record by its name, if the API has one. */
-  readonly namePath?: string;
+  readonly list: (api: Api, query: ListQuery) => Promise<readonly Static<S>[] | null>;
+  /** Reads the record with the ID or name `path`. Without a result, the command words the error. */
+  readonly read: (api: Api, path: string) => Promise<Static<T> | undefined>;
+  /** Reads a record by its name, if the API can. */
+  readonly readByName?: KindDescription<T, S>["read"];
+  readonly create: (api: Api, body: string) => Promise<Static<T>>;
+  readonly update: (api: Api, path: string, body: string) => Promise<Static<T>>;
+  readonly remove: (api: Api, path: string) => Promise<unknown>;
   readonly schema: T;
   /** Schema of the entries of a list. */
   readonly entry: S;
@@ -31,8 +37,6 @@ export interface KindDescription<T extends TSchema, S extends TSchema> {
   readonly nameOf?: (entry: Static<S>) => string;
   /** Returns the ID of the record with a name. Default: searches the list. */
   readonly findId?: (api: ApiClient, name: string) => Promise<string>;
-  /** Whether a status 404 for an ID is reported with the agent's text. */
-  readonly showsNotFound?: boolean;
   /** Returns the text to print. `withMetadata` adds the hash and the indexes. */
   readonly format: (record: Static<T>, withMetadata: boolean) => string;
   /** Formats a list of records for the terminal. Returns "" for an empty list. */
@@ -44,8 +48,6 @@ export interface RecordKind<
   S extends TSchema = TSchema,
 > extends KindDescription<T, S> {
   readonly encode: (record: Static<T>) => string;
-  readonly decode: (json: string) => Static<T>;
-  readonly decodeList: (json: string) => readonly Static<S>[] | null;
   readonly toJson: (record: Static<T>) => string;
   readonly listToJson: (entries: readonly Static<S>[]) => string;
 }
@@ -57,8 +59,6 @@ export function defineKind<T extends TSchema, S extends TSchema>(
   return {
     ...description,
     encode: jsonEncoder(schema),
-    decode: jsonDecoder(schema, { unknown: "ignore" }),
-    decodeList: jsonDecoder(list(entry), { unknown: "ignore" }),
     toJson: jsonEncoder(schema, "pretty"),
     listToJson: jsonEncoder(list(entry), "pretty"),
   };
@@ -136,14 +136,14 @@ async function findByName(api: ApiClient, kind: RecordKind, name: string): Promi
 /**
  * Reads all ACL records of a kind.
  *
- * @throws {RollcallError} as `ApiClient.fetch` does
+ * @throws {RollcallError} as `Api.call` does
  */
 export async function fetchList<S extends TSchema>(
   api: ApiClient,
-  { listPath, decodeList }: RecordKind<TSchema, S>,
-  query: Query = [],
+  kind: RecordKind<TSchema, S>,
+  query: ListQuery = {},
 ): Promise<readonly Static<S>[]> {
-  return decodeList(await api.fetch("GET", listPath, { query })) ?? [];
+  return (await kind.list(api, query)) ?? [];
 }
 
 /**
@@ -158,13 +158,12 @@ export async function readRecord<T extends TSchema>(
   by: "ID" | "name" = "ID",
   errorPrefix = `Error reading ${kind.name} "${key}"`,
 ): Promise<Static<T>> {
-  const path = `${by === "name" ? (kind.namePath ?? kind.path) : kind.path}/${key}`;
-  const reading = kind.showsNotFound === true ? api.fetch("GET", path) : api.fetchIfFound(path);
-  const found = await prefixErrors(errorPrefix, reading);
+  const read = by === "name" ? (kind.readByName ?? kind.read) : kind.read;
+  const found = await prefixErrors(errorPrefix, read(api, key));
   if (found === undefined) {
     throw new Failure(`${capitalize(kind.name)} not found with ${by} "${key}"`);
   }
-  return kind.decode(found);
+  return found;
 }
 
 /**
@@ -174,14 +173,13 @@ export async function readRecord<T extends TSchema>(
  */
 export async function writeRecord<T extends TSchema>(
   api: ApiClient,
-  { path, encode, decode }: RecordKind<T>,
+  { create, update, encode }: RecordKind<T>,
   record: Static<T>,
   errorPrefix: string,
   key = "",
 ): Promise<Static<T>> {
-  const target = key === "" ? path : `${path}/${key}`;
-  const writing = api.fetch("PUT", target, { body: `${encode(record)}\n` });
-  return await prefixErrors(errorPrefix, writing.then(decode));
+  const body = `${encode(record)}\n`;
+  return await prefixErrors(errorPrefix, key === "" ? create(api, body) : update(api, key, body));
 }
 
 export const capitalize = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

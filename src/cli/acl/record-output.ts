@@ -18,7 +18,7 @@ export const outputFlags: readonly CommandFlag[] = [
 
 /**
  * Connects to the agent, after a check of -format: a command must not create a token and then fail
- * to print its secret, as Consul 1.8 does.
+ * to print its secret.
  *
  * @throws {Failure} `Unknown format: x`
  */

@@ -2,14 +2,12 @@
 import { parsePolicy, UsedPermissions } from "../../acl/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../../encoding/go/index.ts";
-import { AclRecording, jsonDecoder } from "../../model/index.ts";
+import type { AclRecording } from "../../model/index.ts";
 import { pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { abortOnSignal, Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-
-const decode = jsonDecoder(AclRecording, { unknown: "ignore" });
 
 /**
  * How often the recording is collected. A server that restarts loses what it has recorded since the
@@ -124,10 +122,8 @@ async function request(
   accessor: string,
   recording: CollectedRecording,
 ): Promise<AclRecording> {
-  const body = await api.fetch("PUT", `/v1/acl/record/${accessor}`, {
-    query: [["for", CONTINUE_FOR]],
-  });
-  const answer = decode(body);
+  const request = { path: accessor, query: { for: CONTINUE_FOR } };
+  const answer = await api.call("PUT /v1/acl/record/:accessor", request);
   recording.add(answer);
   return answer;
 }

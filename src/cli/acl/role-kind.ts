@@ -12,9 +12,12 @@ const formatDetails = (role: AclRole, withMetadata: boolean): readonly string[] 
 
 export const roleKind = defineKind({
   name: "role",
-  path: "/v1/acl/role",
-  listPath: "/v1/acl/roles",
-  namePath: "/v1/acl/role/name",
+  list: (api, query) => api.call("GET /v1/acl/roles", { query }),
+  read: (api, path) => api.callIfFound("GET /v1/acl/role/:role", { path }),
+  readByName: (api, path) => api.callIfFound("GET /v1/acl/role/name/:name", { path }),
+  create: (api, body) => api.call("PUT /v1/acl/role", { body }),
+  update: (api, path, body) => api.call("PUT /v1/acl/role/:role", { path, body }),
+  remove: (api, path) => api.call("DELETE /v1/acl/role/:role", { path }),
   schema: AclRole,
   entry: AclRole,
   selectors: ["id", "name"],

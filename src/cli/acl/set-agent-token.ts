@@ -49,7 +49,7 @@ Usage: rollcall acl set-agent-token [options] TYPE TOKEN
     if (slot === undefined) throw new Failure("Unknown token type");
     using api = await createApiClient(context);
     const body = `${JSON.stringify({ Token: (await readText(token, context)).trim() })}\n`;
-    const setting = api.fetch("PUT", `/v1/agent/token/${slot}`, { body });
+    const setting = api.call("PUT /v1/agent/token/:slot", { path: slot, body });
     await prefixErrors(`Failed to set ACL token "${type}"`, setting);
     context.stdout(`ACL token "${type}" set successfully\n`);
     return 0;

@@ -3,12 +3,11 @@
  * common purposes.
  */
 import {
-  type AclPolicy,
-  jsonDecoder,
   jsonEncoder,
   map,
   struct,
   text,
+  type AclPolicy,
   type AclTemplatedPolicy,
 } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
@@ -19,14 +18,13 @@ import { requestFlags } from "./record-commands.ts";
 import { formatFlag, isJson, openAclApi, printRecord, toText } from "./record-output.ts";
 import { templatedPoliciesOf, variableFlag } from "./templated-policy-flags.ts";
 
+/** The fields that -format=json prints. */
 const Template = struct("ACLTemplatedPolicyResponse", {
   TemplateName: text(),
   Schema: text(),
   Template: text(),
 });
-const decode = jsonDecoder(Template, { unknown: "ignore" });
 const toJson = jsonEncoder(Template, "pretty");
-const decodeMap = jsonDecoder(map(Template), { unknown: "ignore" });
 const mapToJson = jsonEncoder(map(Template), "pretty");
 
 const metaFlag = flag("bool", "meta", "Include the template and the schema for its variables.");
@@ -41,7 +39,7 @@ Usage: rollcall acl templated-policy list [options]
   flags: [...requestFlags, formatFlag],
   async run(context) {
     using api = await openAclApi(context);
-    const request = api.fetch("GET", "/v1/acl/templated-policies").then(decodeMap);
+    const request = api.call("GET /v1/acl/templated-policies");
     const templates = await prefixErrors("Failed to retrieve the templated policies list", request);
     const names = Object.keys(templates ?? {}).toSorted();
     context.stdout(isJson(context.flags) ? `${mapToJson(templates)}\n` : toText(names));
@@ -62,7 +60,7 @@ Usage: rollcall acl templated-policy read -name NAME [options]
     const name = context.flags.text("name");
     if (name === "") throw new Failure("Must specify the -name parameter");
     using api = await openAclApi(context);
-    const request = api.fetch("GET", `/v1/acl/templated-policy/name/${name}`).then(decode);
+    const request = api.call("GET /v1/acl/templated-policy/name/:name", { path: name });
     const template = await prefixErrors(`Error reading templated policy "${name}"`, request);
     const raw = ["Schema:", template.Schema, "", "Raw Template:", template.Template];
     const lines = [...describe(template), ...(context.flags.bool("meta") ? raw : [])];
@@ -121,8 +119,10 @@ async function preview(
   api: ApiClient,
   { TemplateName, TemplateVariables }: AclTemplatedPolicy,
 ): Promise<AclPolicy> {
-  const path = `/v1/acl/templated-policy/preview/${TemplateName}`;
   const body = `${encodeVariables(TemplateVariables)}\n`;
-  const request = api.fetch("POST", path, { body }).then(policyKind.decode);
+  const request = api.call("POST /v1/acl/templated-policy/preview/:name", {
+    path: TemplateName,
+    body,
+  });
   return await prefixErrors(`Failed to generate the templated policy preview`, request);
 }

@@ -76,8 +76,11 @@ const USE_ACCESSOR_ID = "Use the -accessor-id parameter to specify token by Acce
 
 export const tokenKind = defineKind({
   name: "token",
-  path: "/v1/acl/token",
-  listPath: "/v1/acl/tokens",
+  list: (api, query) => api.call("GET /v1/acl/tokens", { query }),
+  read: (api, path) => api.call("GET /v1/acl/token/:accessor", { path }),
+  create: (api, body) => api.call("PUT /v1/acl/token", { body }),
+  update: (api, path, body) => api.call("PUT /v1/acl/token/:accessor", { path, body }),
+  remove: (api, path) => api.call("DELETE /v1/acl/token/:accessor", { path }),
   schema: Token,
   entry: TokenEntry,
   aliases: { anonymous: ANONYMOUS_ACCESSOR_ID },
@@ -92,7 +95,6 @@ export const tokenKind = defineKind({
     update: "Cannot update a token without specifying the -accessor-id parameter",
     delete: "Must specify the -accessor-id parameter",
   },
-  showsNotFound: true,
   idOf: ({ AccessorID }) => AccessorID,
   format: (token, withMetadata) =>
     toText([

@@ -227,8 +227,8 @@ Usage: rollcall acl token clone -accessor-id ID [options]
     using api = await openAclApi(context);
     const id = await selectedId(api, tokenKind, flags, "Error determining token Accessor ID");
     const body = `${encodeClone({ Description: flags.text("description") })}\n`;
-    const cloning = api.fetch("PUT", `${tokenKind.path}/${id}/clone`, { body });
-    const clone = await prefixErrors("Error cloning token", cloning.then(tokenKind.decode));
+    const cloning = api.call("PUT /v1/acl/token/:accessor/clone", { path: id, body });
+    const clone = await prefixErrors("Error cloning token", cloning);
     printRecord(context, tokenKind, clone);
     return 0;
   },
@@ -303,7 +303,7 @@ export const aclTokenList: Command = {
     using api = await openAclApi(context);
     const tokens = await prefixErrors(
       "Failed to retrieve the token list",
-      fetchList(api, tokenKind, []),
+      fetchList(api, tokenKind),
     );
     const lastUses = await fetchLastUses(api);
     for (const token of tokens) {

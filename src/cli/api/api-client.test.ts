@@ -1,6 +1,7 @@
 import { createServer } from "node:http";
 import type { Duplex } from "node:stream";
 import { describe, expect, test, vi } from "vitest";
+import type { ApiRequest } from "../../api/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { ApiClient } from "./api-client.ts";
@@ -18,6 +19,13 @@ const config: ApiConfig = {
   stale: false,
 };
 
+const fetchText = async (
+  api: ApiClient,
+  method: ApiRequest["method"],
+  path: string,
+  rest?: Partial<ApiRequest>,
+) => (await api.send({ method, path, ...rest })).text();
+
 /** Sends one request to an agent that handles the connection with `serve`. */
 async function fetchFrom(
   serve: (stream: Duplex) => void,
@@ -25,7 +33,7 @@ async function fetchFrom(
 ): Promise<string> {
   await using _listener = await platform.network.listen(remote, serve);
   using api = new ApiClient(config, platform);
-  return await api.fetch("GET", "/v1/x").then(
+  return await fetchText(api, "GET", "/v1/x").then(
     (body) => `response: ${body}`,
     (error: Error) => error.message,
   );
@@ -38,7 +46,7 @@ const respondWith =
   };
 
 test.each([
-  [6, { body: "abcdef" }],
+  [6, { body: "abcdef", isTooLarge: false }],
   [5, { body: "", isTooLarge: true }],
 ])("reads a body of six bytes with a limit of %i", async (bodyMaxBytes, expected) => {
   const platform = simPlatform({ seed: 1 });
@@ -46,8 +54,8 @@ test.each([
   await using _listener = await platform.network.listen(remote, respondWith(response));
   using api = new ApiClient(config, platform);
 
-  const { headers: _headers, ...rest } = await api.send({ method: "GET", path: "/", bodyMaxBytes });
-  expect(rest).toEqual({ status: 200, index: 7n, ...expected });
+  const read = await api.send({ method: "GET", path: "/", bodyMaxBytes });
+  expect(read).toMatchObject({ status: 200, index: 7n, ...expected });
 });
 
 test("closes the connection of a body that exceeds its limit", async () => {
@@ -62,6 +70,31 @@ test("closes the connection of a body that exceeds its limit", async () => {
   await api.send({ method: "GET", path: "/", bodyMaxBytes: 5 });
   await platform.clock.run(1000);
   expect(isClosed).toBe(true);
+});
+
+describe("a write without a response", () => {
+  const write = (api: ApiClient, signal?: AbortSignal) =>
+    api.call("PUT /v1/kv/:key", { path: "a", body: "1", signal });
+
+  test("was not sent if it had no connection", async () => {
+    const platform = simPlatform({ seed: 1 });
+    using api = new ApiClient(config, platform);
+
+    await expect(write(api)).rejects.toMatchObject({ code: "net/dial", outcome: "not-sent" });
+    await expect(write(api, AbortSignal.abort())).rejects.toMatchObject({ outcome: "not-sent" });
+  });
+
+  test.each(["closes", "aborts"])("has an unknown outcome if the connection %s", async (end) => {
+    const platform = simPlatform({ seed: 1 });
+    const stop = new AbortController();
+    await using _listener = await platform.network.listen(remote, (stream) => {
+      stream.on("error", () => {});
+      stream.once("data", () => (end === "closes" ? stream.end() : stop.abort()));
+    });
+    using api = new ApiClient(config, platform);
+
+    await expect(write(api, stop.signal)).rejects.toMatchObject({ outcome: "unknown" });
+  });
 });
 
 describe("returns the response or an error when the agent", () => {
@@ -132,7 +165,9 @@ test("times out after 30 s if the agent does not accept the connection", async (
   const platform = simPlatform({ seed: 1 });
   platform.network.silence("127.0.0.66");
   using api = new ApiClient(config, platform);
-  const failed = expect(api.fetch("GET", "/v1/x")).rejects.toThrow('Get "http://agent/v1/x": ');
+  const failed = expect(fetchText(api, "GET", "/v1/x")).rejects.toThrow(
+    'Get "http://agent/v1/x": ',
+  );
   await platform.clock.run(30_000);
   await failed;
 });
@@ -164,9 +199,11 @@ test("reuses one connection for sequential requests", async () => {
     platform,
   );
   for (let index = 0; index < 20; index += 1) {
-    expect(await api.fetch("GET", `/v1/kv/${index} b`)).toBe(`/p/v1/kv/${index}%20b?dc=a&stale=`);
+    expect(await fetchText(api, "GET", `/v1/kv/${index} b`)).toBe(
+      `/p/v1/kv/${index}%20b?dc=a&stale=`,
+    );
   }
-  expect(await api.fetch("PUT", "/v1/x", { body: "b" })).toBe("/p/v1/x?dc=a");
+  expect(await fetchText(api, "PUT", "/v1/x", { body: "b" })).toBe("/p/v1/x?dc=a");
   expect(connectionCount).toBe(1);
   expect(warn).not.toHaveBeenCalled();
 });
@@ -180,9 +217,9 @@ test("opens another connection after the agent has closed an idle one", async ()
   });
   using api = new ApiClient(config, platform);
 
-  expect(await api.fetch("GET", "/v1/x")).toBe("ok");
+  expect(await fetchText(api, "GET", "/v1/x")).toBe("ok");
   await platform.clock.run(2000);
-  expect(await api.fetch("GET", "/v1/x")).toBe("ok");
+  expect(await fetchText(api, "GET", "/v1/x")).toBe("ok");
 });
 
 test("streams all bytes that arrived before the connection closed", async () => {
@@ -215,7 +252,7 @@ test("reports the error of an upload's source, and does not complete the request
     throw new Error("input/output error");
   }
 
-  await expect(api.fetch("PUT", "/v1/x", { body: slices() })).rejects.toThrow(
+  await expect(fetchText(api, "PUT", "/v1/x", { body: slices() })).rejects.toThrow(
     'Put "http://agent/v1/x": input/output error',
   );
 });
@@ -240,5 +277,5 @@ test.each([
   });
   using api = new ApiClient(config, platform);
   const request = { token: "secret", body: method === "GET" ? "" : "value" };
-  expect(await api.fetch(method, "/v1/x", request).catch(String)).toContain(expected);
+  expect(await fetchText(api, method, "/v1/x", request).catch(String)).toContain(expected);
 });

@@ -1,19 +1,21 @@
 /**
- * Client of one agent's HTTP API, over the platform's network.
+ * The connections of a command to one agent's HTTP API, over the platform's network.
  *
  * Idle connections are reused: otherwise an import of many keys would exhaust the local ports.
- * Failures are RollcallErrors with the messages of Go's HTTP client.
+ * Failures are ApiErrors with the messages of Go's HTTP client.
  */
 import type { Duplex } from "node:stream";
 import {
-  classifyError,
-  messageOf,
-  RollcallError,
-  type ErrorMeaning,
-  type ErrorReason,
-} from "../../errors/index.ts";
+  Api,
+  ApiError,
+  unexpectedStatus,
+  type ApiRequest,
+  type ApiResponse,
+  type RawResponse,
+  type ValueOf,
+} from "../../api/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { escapePath, escapeQuery, type Query } from "../../encoding/go/index.ts";
-import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { deadlineSignal, type Platform } from "../../platform/index.ts";
 import { readApiConfig, type ApiConfig } from "./api-config.ts";
 import { findApiProxy, type ApiProxy } from "./api-proxy.ts";
@@ -27,34 +29,9 @@ const DIAL_TIMEOUT_MS = 30_000;
 const BODY_MAX_BYTES = 500 * 1024 * 1024;
 const REDIRECTS_MAX = 10;
 
-export interface ApiRequest {
-  readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** The path without percent-encoding, such as `/v1/kv/a b`. */
-  readonly path: string;
-  readonly query?: Query;
-  readonly body?: Uint8Array | string | AsyncIterable<Uint8Array>;
-  /** Replaces the ACL token of the command line and the environment. */
-  readonly token?: string;
-  /** Whether the request only looks at a service or key, and so does not count as its use. */
-  readonly isVisit?: boolean;
-  /** The size at which `send` stops reading the response's body; see `isTooLarge`. */
-  readonly bodyMaxBytes?: number;
-  /** Aborts the request with `request/aborted`. */
-  readonly signal?: AbortSignal;
-}
-export interface ApiResponse {
-  readonly status: number;
-  readonly body: string;
-  /** Whether the body exceeds the request's `bodyMaxBytes`. `body` is then "". */
-  readonly isTooLarge?: boolean;
-  /** The known cause of an error response, such as `permission-denied`. */
-  readonly reason?: ErrorReason | undefined;
-  /** X-Consul-Index, or 0 if it is missing. Indexes of events use all 64 bits. */
-  readonly index: bigint;
-  readonly headers: HttpResponse["headers"];
-}
+export { unexpectedStatus };
 
-export class ApiClient implements Disposable {
+export class ApiClient extends Api implements Disposable {
   readonly #config: ApiConfig;
   readonly #platform: Platform;
   readonly #setAdvice: CommandContext["setAdvice"];
@@ -63,6 +40,7 @@ export class ApiClient implements Disposable {
 
   /** @param setAdvice receives what to do after each failed connection */
   constructor(config: ApiConfig, platform: Platform, setAdvice?: CommandContext["setAdvice"]) {
+    super((request) => this.#exchange(request));
     this.#config = config;
     this.#platform = platform;
     this.#setAdvice = setAdvice;
@@ -90,9 +68,9 @@ export class ApiClient implements Disposable {
   /**
    * Returns the response, whatever its status. Follows redirects on the same host.
    *
-   * @throws {RollcallError} if there is no response, or if a redirect would drop a write
+   * @throws {ApiError} if there is no response, or if a redirect would drop a write
    */
-  async send(request: ApiRequest): Promise<ApiResponse> {
+  async #exchange(request: ApiRequest): Promise<RawResponse> {
     return this.#withUrlInErrors(request, async (target) => {
       const { bodyMaxBytes } = request;
       const read = (one: HttpResponse) =>
@@ -108,16 +86,15 @@ export class ApiClient implements Disposable {
         body = await read(response);
       }
 
-      const head = { status: response.status, index: indexOf(response), headers: response.headers };
-      if (body === undefined) return { ...head, body: "", isTooLarge: true };
-      return { ...head, body, reason: head.status >= 400 ? classifyError(body).reason : undefined };
+      const { status, headers } = response;
+      return { status, headers, body: body ?? "", isTooLarge: body === undefined };
     });
   }
 
   /**
    * Returns the chunks of a response as they arrive.
    *
-   * @throws {RollcallError} as `fetch` does
+   * @throws {ApiError} as `call` does
    */
   async stream(request: ApiRequest): Promise<AsyncIterable<Buffer>> {
     return this.#withUrlInErrors(request, async (target) => {
@@ -132,7 +109,7 @@ export class ApiClient implements Disposable {
   /**
    * Sends a request and returns the whole response body as bytes.
    *
-   * @throws {RollcallError} as `fetch` does
+   * @throws {ApiError} as `call` does
    */
   async fetchBytes(request: ApiRequest): Promise<Uint8Array> {
     const chunks: Uint8Array[] = [];
@@ -160,14 +137,6 @@ export class ApiClient implements Disposable {
     throw unexpectedStatus(status, body);
   }
 
-  /** Returns the body of a GET request, or undefined for the status 404. */
-  async fetchIfFound(path: string, query: ApiRequest["query"] = []): Promise<string | undefined> {
-    const { status, body } = await this.send({ method: "GET", path, query });
-    if (status === 404) return undefined;
-    if (status === 200) return body;
-    throw unexpectedStatus(status, body);
-  }
-
   [Symbol.dispose](): void {
     this.#pool[Symbol.dispose]();
   }
@@ -188,7 +157,8 @@ export class ApiClient implements Disposable {
       const verb = `${request.method.slice(0, 1)}${request.method.slice(1).toLowerCase()}`;
       const { origin, tls } = this.#config;
       const text = `${verb} "${origin}${target}": ${withTlsAdvice(messageOf(error), tls)}`;
-      throw new RollcallError("net/dial", text, { cause: error });
+      const outcome = error instanceof ApiError ? error.outcome : "unknown";
+      throw new ApiError("net/dial", text, { cause: error, outcome });
     }
   }
 
@@ -239,6 +209,8 @@ export class ApiClient implements Disposable {
     if (!(sent instanceof Uint8Array)) headers["Transfer-Encoding"] = "chunked";
     else if (isWrite || sent.byteLength > 0) headers["Content-Length"] = sent.byteLength;
 
+    // The pool writes the request as soon as it has a connection.
+    let outcome: ApiError["outcome"] = "not-sent";
     try {
       signal?.throwIfAborted();
       const response = await this.#pool.send({
@@ -247,12 +219,14 @@ export class ApiClient implements Disposable {
         headers,
         body: sent,
         dial: () => dial(this.#config, this.#platform, proxy, signal),
+        onConnected: () => void (outcome = "unknown"),
         signal,
       });
       return { ...response, body: withAbort(response.body, signal) };
     } catch (error) {
-      if (signal?.aborted === true) throw aborted(error);
-      throw error instanceof RollcallError ? error : failed(messageOf(error), error);
+      if (signal?.aborted === true) throw aborted(error, outcome);
+      if (!(error instanceof RollcallError)) throw failed(messageOf(error), error, outcome);
+      throw new ApiError(error.code, error.message, { cause: error.cause, outcome });
     }
   }
 }
@@ -285,32 +259,23 @@ export async function createApiClient(
   return new ApiClient(config, context.platform, context.setAdvice);
 }
 
-export interface AgentSelf {
-  readonly datacenter: string;
-  readonly nodeName: string;
-}
-const decodeSelf = jsonDecoder(
-  struct("Self", { Config: struct("Config", { Datacenter: text(), NodeName: text() }) }),
-  { unknown: "ignore" },
-);
+export type AgentSelf = ValueOf<"GET /v1/agent/self">;
 
 const SELF_ERROR_PREFIX = "Error querying Consul agent";
 
 /**
- * Returns the body of `/v1/agent/self`; undefined if the token lacks `agent:read`, which most
+ * Returns the agent's description of itself; undefined if the token lacks `agent:read`, which most
  * commands do not need. Commands that retry their requests call it first, so that a wrong address
  * or an unknown token ends them.
  *
  * @throws {Failure}
  */
-export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
-  const request = api
-    .send({ method: "GET", path: "/v1/agent/self" })
-    .then(({ status, body, reason }) => {
-      if (status === 200) return body;
-      if (reason === "permission-denied" || reason === "token-unresolved") return undefined;
-      throw unexpectedStatus(status, body);
-    });
+export function readSelfIfAllowed(api: ApiClient): Promise<AgentSelf | undefined> {
+  const request = api.request("GET /v1/agent/self").then((response) => {
+    const { reason } = response;
+    const isDenied = reason === "permission-denied" || reason === "token-unresolved";
+    return isDenied ? undefined : response.value();
+  });
   return prefixErrors(SELF_ERROR_PREFIX, request);
 }
 
@@ -322,10 +287,8 @@ export function readSelfIfAllowed(api: ApiClient): Promise<string | undefined> {
 export async function readAgentSelf(
   api: ApiClient,
   errorPrefix = SELF_ERROR_PREFIX,
-): Promise<AgentSelf> {
-  const request = api.fetch("GET", "/v1/agent/self").then(decodeSelf);
-  const { Config } = await prefixErrors(errorPrefix, request);
-  return { datacenter: Config.Datacenter, nodeName: Config.NodeName };
+): Promise<AgentSelf["Config"]> {
+  return (await prefixErrors(errorPrefix, api.call("GET /v1/agent/self"))).Config;
 }
 
 async function readText(response: HttpResponse): Promise<string> {
@@ -349,11 +312,6 @@ async function readAtMost({ body }: HttpResponse, maxBytes: number): Promise<str
     throw failed("unexpected EOF", error);
   }
   return Buffer.concat(chunks).toString("utf8");
-}
-
-function indexOf({ headers }: HttpResponse): bigint {
-  const index = headers.get("x-consul-index") ?? "";
-  return /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;
 }
 
 const isUpload = ({ body }: ApiRequest): boolean =>
@@ -406,33 +364,16 @@ function withTlsAdvice(message: string, tls: ApiConfig["tls"]): string {
 export const isTlsFailure = (error: RollcallError): boolean =>
   error.code === "net/dial" && /\b(?:tls|x509): /.test(messageOf(error.cause));
 
-function failed(message: string, cause?: unknown): RollcallError {
-  return new RollcallError("net/dial", message, { cause });
+function failed(text: string, cause?: unknown, outcome: ApiError["outcome"] = "unknown"): ApiError {
+  return new ApiError("net/dial", text, { cause, outcome });
 }
 
 /** Returns whether the agent has refused a path because it has an unprintable character. */
 export const isPathRefused = ({ status, body }: ApiResponse): boolean =>
   status === 400 && body === "";
 
-/** The error for an unexpected response. Its meaning is that of the response's body. */
-class ResponseError extends RollcallError {
-  readonly #body: string;
-
-  constructor(status: number, body: string) {
-    super("request/refused", `Unexpected response code: ${status} (${body.trim()})`);
-    this.#body = body;
-  }
-
-  override get meaning(): ErrorMeaning {
-    return classifyError(this.#body);
-  }
-}
-
-export const unexpectedStatus = (status: number, body: string): RollcallError =>
-  new ResponseError(status, body);
-
-function aborted(cause: unknown): RollcallError {
-  return new RollcallError("request/aborted", "context canceled", { cause });
+function aborted(cause: unknown, outcome: ApiError["outcome"] = "unknown"): ApiError {
+  return new ApiError("request/aborted", "context canceled", { cause, outcome });
 }
 
 async function dial(

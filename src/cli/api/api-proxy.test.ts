@@ -36,7 +36,7 @@ async function receivedRequest(address: string, variables: object): Promise<stri
     stale: false,
   };
   using api = new ApiClient(config, platform);
-  await api.fetch("GET", "/v1/kv/x").catch(() => {});
+  await api.call("GET /v1/kv/:key", { path: "x" }).catch(() => {});
   return received;
 }
 

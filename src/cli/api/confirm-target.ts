@@ -1,10 +1,7 @@
 /** Lets a person check the cluster before a command destroys data there that no undo restores. */
-import { jsonDecoder, list, text } from "../../model/index.ts";
 import type { ApiClient } from "./api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-
-const decodeNames = jsonDecoder(list(text()), { unknown: "ignore" });
 
 export const confirmTargetFlag = flag(
   "bool",
@@ -19,7 +16,7 @@ export async function readTargetDatacenter(
 ): Promise<string> {
   if (flags.text("datacenter") !== "") return flags.text("datacenter").toLowerCase();
 
-  const request = api.fetch("GET", "/v1/catalog/datacenters").then(decodeNames);
+  const request = api.call("GET /v1/catalog/datacenters");
   const [own = ""] = (await prefixErrors("Error querying Consul agent", request)) ?? [];
   return own;
 }

@@ -23,6 +23,8 @@ export interface HttpRequest {
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
   /** Opens a connection, if the pool has no idle one. */
   readonly dial: () => Promise<Duplex>;
+  /** Is called when the request has a connection, from which on the agent can receive it. */
+  readonly onConnected: () => void;
   /** Closes the connection, also while the body of the response is read. */
   readonly signal: AbortSignal | undefined;
 }
@@ -77,7 +79,8 @@ export class ConnectionPool implements Disposable {
    *
    * @throws {RollcallError} `net/dial` if there is no response
    */
-  async send({ method, target, headers, body, dial, signal }: HttpRequest): Promise<HttpResponse> {
+  async send(given: HttpRequest): Promise<HttpResponse> {
+    const { method, target, headers, body, dial, onConnected, signal } = given;
     requireValidHeaders(headers);
     const options: DialOptions = {
       agent: this.#agent,
@@ -93,9 +96,10 @@ export class ConnectionPool implements Disposable {
 
     let hasReceived = false;
     let failure: Error | undefined;
-    request.on("socket", (stream) =>
-      stream.prependOnceListener("data", () => (hasReceived = true)),
-    );
+    request.on("socket", (stream) => {
+      onConnected();
+      stream.prependOnceListener("data", () => (hasReceived = true));
+    });
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const fail = (error?: unknown): void => reject((failure ??= toGoError(error, hasReceived)));
       // These listeners stay, because the request also emits the errors in the response's body.

@@ -3,27 +3,9 @@
  * a RollcallError.
  */
 import { RollcallError } from "../../errors/index.ts";
-import type { Query } from "../../encoding/go/index.ts";
-import {
-  DirEntry,
-  isRedirectedKey,
-  jsonDecoder,
-  KeyVersion,
-  list,
-  text,
-} from "../../model/index.ts";
-import {
-  isPathRefused,
-  unexpectedStatus,
-  type ApiClient,
-  type ApiRequest,
-  type ApiResponse,
-} from "./api-client.ts";
+import { isRedirectedKey, type DirEntry, type KeyVersion } from "../../model/index.ts";
+import { isPathRefused, type ApiClient } from "./api-client.ts";
 import type { runKeyOperation as KeyOperation } from "./kv-transaction.ts";
-
-const decodeEntries = jsonDecoder(list(DirEntry), { unknown: "ignore" });
-const decodeVersions = jsonDecoder(list(KeyVersion), { unknown: "ignore" });
-const decodeKeys = jsonDecoder(list(text()), { unknown: "ignore" });
 
 /** Loads the code for transactions, which most commands do not need. */
 const runKeyOperation: typeof KeyOperation = async (api, operation) =>
@@ -61,18 +43,9 @@ export async function putKey(
     const op = { Verb, Key: key, Value: value, Flags: flags, Index: cas ?? 0n, Session };
     return (await runKeyOperation(api, op)) !== undefined;
   }
-  const query: [string, string][] = [];
-  if (options.flags !== undefined && options.flags !== 0n) {
-    query.push(["flags", String(options.flags)]);
-  }
-  if (options.cas !== undefined) query.push(["cas", String(options.cas)]);
-  if (options.acquire !== undefined) query.push(["acquire", options.acquire]);
-  if (options.release !== undefined) query.push(["release", options.release]);
-  if (options.waitMs !== undefined) query.push(["wait", `${options.waitMs}ms`]);
-  const { signal } = options;
-  const request = signal === undefined ? { query, body: value } : { query, body: value, signal };
-  const response = await api.fetch("PUT", keyPath(key), request);
-  return response.includes("true");
+  const { flags, cas, acquire, release, waitMs, signal } = options;
+  const query = { flags: flags || undefined, cas, acquire, release, wait: waitOf(waitMs) };
+  return await api.call("PUT /v1/kv/:key", { path: key, query, body: value, signal });
 }
 
 /**
@@ -89,11 +62,7 @@ export async function deleteKeys(
     const Verb = recurse ? "delete-tree" : cas === undefined ? "delete" : "delete-cas";
     return (await runKeyOperation(api, { Verb, Key: key, Index: cas ?? 0n })) !== undefined;
   }
-  const query: [string, string][] = [];
-  if (cas !== undefined) query.push(["cas", String(cas)]);
-  if (recurse) query.push(["recurse", ""]);
-  const response = await api.fetch("DELETE", keyPath(key), { query });
-  return response.includes("true");
+  return await api.call("DELETE /v1/kv/:key", { path: key, query: { cas, recurse } });
 }
 
 /** A part of a list: up to `limit` keys after `after`. Agents of Consul return the whole list. */
@@ -101,10 +70,10 @@ export interface PageOptions {
   readonly after: string;
   readonly limit: number;
 }
-const pageQuery = (page: Partial<PageOptions>): Query => [
-  ...(page.after === undefined || page.after === "" ? [] : ([["after", page.after]] as const)),
-  ...(page.limit === undefined ? [] : ([["limit", String(page.limit)]] as const)),
-];
+const pageQuery = ({ after, limit }: Partial<PageOptions>) => ({
+  after: after || undefined,
+  limit,
+});
 
 export async function listKeys(
   api: ApiClient,
@@ -116,13 +85,8 @@ export async function listKeys(
     const entries = (await runKeyOperation(api, { Verb: "get-tree", Key: prefix })) ?? [];
     return [...new Set(entries.map(({ Key }) => cutAfter(Key, separator, prefix.length)))];
   }
-  const query: Query = [
-    ["keys", ""],
-    ...(separator === "" ? [] : ([["separator", separator]] as const)),
-    ...pageQuery(page),
-  ];
-  const response = await api.send({ method: "GET", path: keyPath(prefix), query });
-  return decodeFound(response, decodeKeys) ?? [];
+  const query = { separator: separator || undefined, ...pageQuery(page) };
+  return (await api.callIfFound("GET /v1/kv/:key?keys", { path: prefix, query })) ?? [];
 }
 
 /** Returns the key up to and including the first separator at or after `start`. */
@@ -148,13 +112,15 @@ export async function readKey(
   key: string,
   options: ReadOptions = {},
 ): Promise<{ readonly entry: DirEntry | undefined; readonly index: bigint }> {
-  const response = isRedirectedKey(key) ? undefined : await api.send(readRequest(key, [], options));
+  const response = isRedirectedKey(key)
+    ? undefined
+    : await api.request("GET /v1/kv/:key", readOf(key, options));
   // A transaction can name any key, but cannot wait for a change.
   if (response === undefined || (isPathRefused(response) && options.lastIndex === undefined)) {
     const entries = await runKeyOperation(api, { Verb: "get", Key: key });
     return { entry: entries?.[0], index: 0n };
   }
-  return { entry: decodeFound(response, decodeEntries)?.[0], index: response.index };
+  return { entry: response.valueIfFound()?.[0], index: response.index };
 }
 
 /** Returns the names of the keys under a prefix, which must have a path, see `isRedirectedKey`. */
@@ -163,8 +129,8 @@ export async function readKeyNames(
   prefix: string,
   options: ReadOptions = {},
 ): Promise<{ readonly keys: readonly string[]; readonly index: bigint }> {
-  const response = await api.send(readRequest(prefix, [["keys", ""]], options));
-  return { keys: decodeFound(response, decodeKeys) ?? [], index: response.index };
+  const response = await api.request("GET /v1/kv/:key?keys", readOf(prefix, options));
+  return { keys: response.valueIfFound() ?? [], index: response.index };
 }
 
 /**
@@ -180,10 +146,11 @@ export async function readPrefix(
     const entries = await runKeyOperation(api, { Verb: "get-tree", Key: prefix });
     return { entries: entries ?? [], index: 0n, isPartial: false };
   }
-  const query: Query = [["recurse", ""], ...pageQuery(options)];
-  const response = await api.send(readRequest(prefix, query, options));
-  const isPartial = response.headers.get("x-consul-results-filtered-by-acls") === "true";
-  return { entries: decodeFound(response, decodeEntries) ?? [], index: response.index, isPartial };
+  const read = readOf(prefix, options);
+  const query = { ...read.query, recurse: true, ...pageQuery(options) };
+  const response = await api.request("GET /v1/kv/:key", { ...read, query });
+  const { index, isPartial } = response;
+  return { entries: response.valueIfFound() ?? [], index, isPartial };
 }
 
 /** Returns the last versions of a key, latest first; undefined if the servers keep none. */
@@ -191,36 +158,15 @@ export async function readVersions(
   api: ApiClient,
   key: string,
 ): Promise<readonly KeyVersion[] | undefined> {
-  const response = await api.send(readRequest(key, [["versions", ""]], {}));
-  return decodeFound(response, decodeVersions) ?? undefined;
+  return (await api.callIfFound("GET /v1/kv/:key?versions", { path: key })) ?? undefined;
 }
 
-function readRequest(
-  key: string,
-  query: Query,
-  { lastIndex = 0n, waitMs, consistent = false, signal }: ReadOptions,
-): ApiRequest {
-  return {
-    method: "GET",
-    path: keyPath(key),
-    query: [
-      ...query,
-      ...(consistent ? ([["consistent", ""]] as const) : []),
-      ...(lastIndex === 0n ? [] : ([["index", String(lastIndex)]] as const)),
-      ...(waitMs === undefined ? [] : ([["wait", `${waitMs}ms`]] as const)),
-    ],
-    ...(signal === undefined ? {} : { signal }),
-  };
+function readOf(path: string, { lastIndex, waitMs, consistent, signal }: ReadOptions) {
+  const query = { consistent, index: lastIndex || undefined, wait: waitOf(waitMs) };
+  return { path, query, signal };
 }
 
-/** Decodes the body of a response. Returns undefined for status 404. */
-function decodeFound<T>({ status, body }: ApiResponse, decode: (json: string) => T): T | undefined {
-  if (status === 404) return undefined;
-  if (status === 200) return decode(body);
-  throw unexpectedStatus(status, body);
-}
-
-const keyPath = (key: string): string => `/v1/kv/${key}`;
+const waitOf = (waitMs?: number) => (waitMs === undefined ? undefined : `${waitMs}ms`);
 
 /**
  * Removes a leading slash. Commands that read or delete accept a key with one, but keys are stored

@@ -2,20 +2,13 @@
  * Transactions on keys (Consul HTTP API, "Transactions"). Commands also use them for single keys
  * that have no path (`isRedirectedKey`), because the body of a transaction can contain any key.
  */
+import { unexpectedStatus, type ApiResponse } from "../../api/index.ts";
 import { classifyError } from "../../errors/index.ts";
-import {
-  ApiTxnOps,
-  isRedirectedKey,
-  jsonDecoder,
-  jsonEncoder,
-  TxnResponse,
-  type DirEntry,
-} from "../../model/index.ts";
-import { unexpectedStatus, type ApiClient, type ApiResponse } from "./api-client.ts";
+import { ApiTxnOps, isRedirectedKey, jsonEncoder, type DirEntry } from "../../model/index.ts";
+import type { ApiClient } from "./api-client.ts";
 import { Failure } from "../base/command.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);
-const decodeResponse = jsonDecoder(TxnResponse, { unknown: "ignore" });
 
 /**
  * Checks that a key can be watched with a blocking query.
@@ -64,7 +57,7 @@ export async function runKeyOperations(
   ops: readonly KeyOperation[],
 ): Promise<KeyResults> {
   const body = encodeKeyOperations(ops);
-  return decodeKeyResults(await api.send({ method: "PUT", path: "/v1/txn", body }));
+  return decodeKeyResults(await api.request("PUT /v1/txn", { body }));
 }
 
 /** Returns the body of a transaction. */
@@ -80,12 +73,13 @@ export function encodeKeyOperations(ops: readonly KeyOperation[]): string {
  *
  * @throws {RollcallError} for any failure other than a condition that is not met
  */
-export function decodeKeyResults({ status, body }: ApiResponse): KeyResults {
+export function decodeKeyResults(response: ApiResponse<"PUT /v1/txn">): KeyResults {
+  const { status, body } = response;
   if (status === 200) {
-    const results = decodeResponse(body).Results ?? [];
+    const results = response.value().Results ?? [];
     return { entries: results.flatMap((result) => result.KV ?? []), failed: [] };
   }
-  const errors = status === 409 ? (decodeResponse(body).Errors ?? []) : [];
+  const errors = response.value(409).Errors ?? [];
   const unexpected = errors.find(({ What }) => !isConditionFailed(What));
   if (errors.length > 0 && unexpected === undefined) {
     return { entries: [], failed: errors.map(({ OpIndex }) => OpIndex) };

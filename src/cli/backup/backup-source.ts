@@ -1,6 +1,6 @@
 /** The common steps of the backup commands: find the storage, select a backup and read it. */
 import { parseBackupLocation } from "../../config/index.ts";
-import { BackupStatus, jsonDecoder } from "../../model/index.ts";
+import type { BackupStatus } from "../../model/index.ts";
 import {
   mostCompleteBackup,
   openBackupStorage,
@@ -17,8 +17,6 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-
-const decodeStatus = jsonDecoder(BackupStatus, { unknown: "ignore" });
 
 export const fromFlag = flag(
   "text",
@@ -82,7 +80,7 @@ function describeDoubt(status: BackupStatus, index: number): string | undefined 
 
 async function fetchStatus(context: CommandContext): Promise<BackupStatus> {
   using api = await createApiClient(context);
-  const request = api.fetch("GET", "/v1/operator/backup").then(decodeStatus);
+  const request = api.call("GET /v1/operator/backup");
   const status = await prefixErrors("Error querying the servers' backup status", request);
   if (status.Location !== "") return status;
   throw new Failure(

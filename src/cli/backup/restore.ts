@@ -108,7 +108,7 @@ async function restoreAll(
 
   using progress = new Progress(context, "Connecting to the agent");
   const body = progress.track("Restoring the backup", read());
-  await prefixErrors(`Error restoring ${name}`, api.fetch("PUT", "/v1/snapshot", { body }));
+  await prefixErrors(`Error restoring ${name}`, api.call("PUT /v1/snapshot", { body }));
   progress.print(`Restored ${name}, index ${index}\n`);
 }
 

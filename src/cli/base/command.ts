@@ -151,7 +151,7 @@ export class Failure extends Error {
 /**
  * Awaits `work`, and converts a RollcallError into a Failure with a prefix.
  *
- *     prefixErrors("Error listing nodes", api.fetch(…))  →  Error listing nodes: Unexpected response code: 500 (…)
+ *     prefixErrors("Error listing nodes", api.call(…))  →  Error listing nodes: Unexpected response code: 500 (…)
  */
 export async function prefixErrors<T>(prefix: string, work: Promise<T>): Promise<T> {
   try {

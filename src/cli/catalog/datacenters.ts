@@ -1,10 +1,7 @@
 /** `rollcall catalog datacenters`. */
-import { jsonDecoder, list, text } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
-
-const decodeNames = jsonDecoder(list(text()), { unknown: "ignore" });
 
 export const catalogDatacenters: Command = {
   name: "catalog datacenters",
@@ -19,7 +16,7 @@ Usage: rollcall catalog datacenters [options]
     using api = await createApiClient(context);
     const names = await prefixErrors(
       "Error listing datacenters",
-      api.fetch("GET", "/v1/catalog/datacenters").then(decodeNames),
+      api.call("GET /v1/catalog/datacenters"),
     );
     for (const name of names ?? []) context.stdout(`${name}\n`);
     return 0;

@@ -1,17 +1,15 @@
 /** `rollcall catalog nodes`: lists all nodes, or those that provide a service. */
-import type { Query } from "../../encoding/go/index.ts";
-import { jsonDecoder, list, Node, ServiceNode } from "../../model/index.ts";
+import type { QueryOf } from "../../api/index.ts";
+import type { Node } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, partitionFlag, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { formatTable } from "../output/table.ts";
 
-const decodeNodes = jsonDecoder(list(Node), { unknown: "ignore" });
-const decodeInstances = jsonDecoder(list(ServiceNode), { unknown: "ignore" });
-
 const SHORT_ID_LENGTH = 8;
 
+type Query = QueryOf<"GET /v1/catalog/nodes">;
 type Row = Pick<Node, "ID" | "Node" | "Address" | "Datacenter" | "TaggedAddresses" | "Meta">;
 
 export const catalogNodes: Command = {
@@ -43,12 +41,11 @@ Usage: rollcall catalog nodes [options]
     checkArgumentCount(args, 0);
     using api = await createApiClient(context);
     const service = flags.text("service");
-    const query: Query = [
-      ...["filter", "near"]
-        .filter((name) => flags.text(name) !== "")
-        .map((name) => [name, flags.text(name)] as const),
+    const query = {
+      filter: flags.text("filter") || undefined,
+      near: flags.text("near") || undefined,
       ...nodeMetaQuery(flags.pairs("node-meta")),
-    ];
+    };
     const nodes = await (service === ""
       ? prefixErrors("Error listing nodes", listNodes(api, query))
       : prefixErrors("Error listing nodes for service", listNodesOf(api, service, query)));
@@ -62,17 +59,13 @@ Usage: rollcall catalog nodes [options]
 };
 
 async function listNodes(api: ApiClient, query: Query): Promise<readonly Row[]> {
-  const body = await api.fetch("GET", "/v1/catalog/nodes", { query });
-  return decodeNodes(body) ?? [];
+  return (await api.call("GET /v1/catalog/nodes", { query })) ?? [];
 }
 
 /** Returns one row per service instance, as Consul does. */
 async function listNodesOf(api: ApiClient, service: string, query: Query): Promise<readonly Row[]> {
-  const body = await api.fetch("GET", `/v1/catalog/service/${service}`, { query });
-  return (decodeInstances(body) ?? []).map((instance) => ({
-    ...instance,
-    Meta: instance.NodeMeta,
-  }));
+  const instances = await api.call("GET /v1/catalog/service/:service", { path: service, query });
+  return (instances ?? []).map((instance) => ({ ...instance, Meta: instance.NodeMeta }));
 }
 
 function toRows(nodes: readonly Row[], isDetailed: boolean): string[][] {
@@ -94,5 +87,5 @@ function formatPairs(map: Readonly<Record<string, string>> | null): string {
 }
 
 export function nodeMetaQuery(meta: ReadonlyMap<string, string>): Query {
-  return [...meta].map(([key, value]) => ["node-meta", `${key}:${value}`]);
+  return { "node-meta": [...meta].map(([key, value]) => `${key}:${value}`) };
 }

@@ -1,6 +1,4 @@
 /** `rollcall catalog services`: lists the services of a datacenter or a node. */
-import type { Query } from "../../encoding/go/index.ts";
-import { jsonDecoder, list, map, NodeServices, pointer, text } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { nodeMetaQuery } from "./nodes.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
@@ -8,9 +6,7 @@ import { prefixErrors, checkArgumentCount, type Command } from "../base/command.
 import { flag } from "../base/flags.ts";
 import { alignTabs } from "../output/table.ts";
 
-const decodeServices = jsonDecoder(map(list(text())), { unknown: "ignore" });
-const decodeNodeServices = jsonDecoder(pointer(NodeServices), { unknown: "ignore" });
-
+type Query = ReturnType<typeof nodeMetaQuery>;
 type TagsByService = ReadonlyMap<string, readonly string[]>;
 
 export const catalogServices: Command = {
@@ -56,16 +52,15 @@ Usage: rollcall catalog services [options]
 };
 
 async function listServices(api: ApiClient, query: Query): Promise<TagsByService> {
-  const body = await api.fetch("GET", "/v1/catalog/services", { query });
-  const services = decodeServices(body) ?? {};
+  const services = (await api.call("GET /v1/catalog/services", { query })) ?? {};
   return new Map(Object.entries(services).map(([name, tags]) => [name, tags ?? []]));
 }
 
 /** Concatenates the tags of a service's instances, including duplicates. */
 async function listServicesOf(api: ApiClient, node: string, query: Query): Promise<TagsByService> {
-  const body = await api.fetch("GET", `/v1/catalog/node/${node}`, { query });
+  const found = await api.call("GET /v1/catalog/node/:node", { path: node, query });
   const services = new Map<string, string[]>();
-  for (const { Service, Tags } of Object.values(decodeNodeServices(body)?.Services ?? {})) {
+  for (const { Service, Tags } of Object.values(found?.Services ?? {})) {
     services.set(Service, [...(services.get(Service) ?? []), ...(Tags ?? [])]);
   }
   return services;

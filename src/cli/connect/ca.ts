@@ -6,8 +6,6 @@ import { Failure, prefixErrors, readNamedFile, type Command } from "../base/comm
 import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { flag } from "../base/flags.ts";
 
-const PATH = "/v1/connect/ca/configuration";
-
 const decodeConfiguration = jsonDecoder(CaConfiguration, { unknown: "ignore" });
 
 /**
@@ -31,8 +29,9 @@ Usage: rollcall connect ca get-config [options]
   flags: [...clientFlags, ...serverFlags],
   async run(context) {
     using api = await createApiClient(context);
-    const json = await prefixErrors("Error querying CA configuration", api.fetch("GET", PATH));
-    context.stdout(`${JSON.stringify(JSON.parse(json), undefined, "\t")}\n`);
+    const request = api.request("GET /v1/connect/ca/configuration").then((one) => one.json());
+    const json = await prefixErrors("Error querying CA configuration", request);
+    context.stdout(`${JSON.stringify(json, undefined, "\t")}\n`);
     return 0;
   },
 };
@@ -66,7 +65,10 @@ Usage: rollcall connect ca set-config -config-file=<path> [options]
     const isForced = context.flags.bool("force-without-cross-signing");
     const body = await prefixErrors("Error parsing config file", toBody(given, isForced));
     using api = await createApiClient(context);
-    await prefixErrors("Error setting CA configuration", api.fetch("PUT", PATH, { body }));
+    await prefixErrors(
+      "Error setting CA configuration",
+      api.call("PUT /v1/connect/ca/configuration", { body }),
+    );
     context.stdout("Configuration updated!\n");
     return 0;
   },

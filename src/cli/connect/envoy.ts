@@ -2,19 +2,11 @@
  * `rollcall connect envoy`: runs Envoy as the proxy or gateway of the service mesh that is
  * registered with the agent.
  */
+import type { ValueOf } from "../../api/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
-import {
-  any,
-  foldCase,
-  jsonDecoder,
-  list,
-  map,
-  struct,
-  text,
-  type Static,
-} from "../../model/index.ts";
+import { foldCase, type ConnectProxyConfig } from "../../model/index.ts";
 import { hostPort, nullDevice, pause, temporaryPath, type Platform } from "../../platform/index.ts";
-import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { readApiConfig, type ApiConfig } from "../api/api-config.ts";
 import { describeExitError, startProgram } from "../base/child-program.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
@@ -44,28 +36,6 @@ const READ_CHECK = { everyMs: 100, forMs: 30_000 } as const;
  * with the old filters.
  */
 const DRAIN_STRATEGY = "--drain-strategy";
-
-const Service = struct("AgentService", {
-  ID: text(),
-  Kind: text(),
-  Service: text(),
-  Datacenter: text(),
-  Proxy: struct("ConnectProxyConfig", {
-    DestinationServiceName: text(),
-    DestinationServiceID: text(),
-    Config: map(any()),
-  }),
-});
-const decodeService = jsonDecoder(Service, { unknown: "ignore" });
-const decodeServices = jsonDecoder(map(Service), { unknown: "ignore" });
-const decodeNode = jsonDecoder(
-  struct("NodeServices", { Node: struct("Node", { Datacenter: text() }), Services: list(Service) }),
-  { unknown: "ignore" },
-);
-const decodeSelf = jsonDecoder(
-  struct("Self", { Config: struct("Config", { Datacenter: text() }) }),
-  { unknown: "ignore" },
-);
 
 export const connectEnvoy: Command = {
   name: "connect envoy",
@@ -260,7 +230,15 @@ async function followTokenFile(
   return await startXdsRelay({ platform: context.platform, agent: grpc, tokenFile, beforeCall });
 }
 
-type ServiceRecord = Static<typeof Service>;
+type ServiceRecord = Pick<
+  ValueOf<"GET /v1/agent/service/:service">,
+  "ID" | "Kind" | "Service" | "Datacenter"
+> & {
+  readonly Proxy: Pick<
+    ConnectProxyConfig,
+    "DestinationServiceName" | "DestinationServiceID" | "Config"
+  > | null;
+};
 
 /**
  * Reads the registration of the proxy or gateway that the flags select.
@@ -294,7 +272,8 @@ async function findService(context: CommandContext, api: ApiClient): Promise<Ser
     }
   } else if (sidecarFor !== "") {
     const isSidecar = ({ Kind, Proxy }: ServiceRecord): boolean =>
-      Kind === "connect-proxy" && foldCase(Proxy.DestinationServiceID) === foldCase(sidecarFor);
+      Kind === "connect-proxy" &&
+      foldCase(Proxy?.DestinationServiceID ?? "") === foldCase(sidecarFor);
     id = await findId(
       api,
       isSidecar,
@@ -336,22 +315,19 @@ function readGatewayType({ flags }: CommandContext): string {
 }
 
 async function readLocalService(api: ApiClient, id: string): Promise<ServiceRecord> {
-  const reading = api.fetch("GET", `/v1/agent/service/${id}`);
-  return decodeService(await prefixErrors("failed fetch proxy config from local agent", reading));
+  const reading = api.call("GET /v1/agent/service/:service", { path: id });
+  return await prefixErrors("failed fetch proxy config from local agent", reading);
 }
 
 /** Reads an instance of the catalog, with the settings of config entries. */
 async function readInstance(api: ApiClient, node: string, id: string): Promise<ServiceRecord> {
-  const query = [
-    ["filter", `ID == ${goQuote(id)}`],
-    ["merge-central-config", ""],
-  ] as const;
-  const reading = api.fetch("GET", `/v1/catalog/node-services/${node}`, { query });
+  const query = { filter: `ID == ${goQuote(id)}`, "merge-central-config": true };
+  const reading = api.call("GET /v1/catalog/node-services/:node", { path: node, query });
   const errorPrefix = `failed to fetch proxy config from catalog for node ${goQuote(node)}`;
-  const { Node, Services } = decodeNode(await prefixErrors(errorPrefix, reading));
+  const { Node, Services } = await prefixErrors(errorPrefix, reading);
   const [service] = Services ?? [];
   if (service === undefined) throw new Failure(`Proxy service with ID ${goQuote(id)} not found`);
-  return { ...service, Datacenter: Node.Datacenter };
+  return { ...service, Datacenter: Node?.Datacenter ?? "" };
 }
 
 /**
@@ -365,8 +341,8 @@ async function findId(
   missing: string,
   errorPrefix: string,
 ): Promise<string> {
-  const body = await prefixErrors(errorPrefix, api.fetch("GET", "/v1/agent/services"));
-  const [first, ...others] = Object.values(decodeServices(body) ?? {}).filter(matches);
+  const services = await prefixErrors(errorPrefix, api.call("GET /v1/agent/services"));
+  const [first, ...others] = Object.values(services ?? {}).filter(matches);
   if (first === undefined) throw new Failure(missing);
   if (others.length === 0) return first.ID;
   const ids = [first, ...others].map(({ ID }) => ID).join(", ");
@@ -392,9 +368,8 @@ async function bootstrapOptions(
   return {
     proxyId: ID,
     nodeName: flags.text("node-name"),
-    service: Proxy.DestinationServiceName || name,
-    // Consul 1.8 agents omit `Datacenter`, so it then needs a request of its own.
-    datacenter: Datacenter || (await readDatacenter(api)),
+    service: Proxy?.DestinationServiceName || name,
+    datacenter: Datacenter,
     token: headers["X-Consul-Token"] ?? "",
     tokenFile,
     grpc: await findGrpcAddress(context, api),
@@ -407,7 +382,7 @@ async function bootstrapOptions(
       tls: readMetricsTls(context),
     },
     omitsDeprecatedTags: flags.bool("omit-deprecated-tags"),
-    config: flags.bool("no-central-config") ? {} : (Proxy.Config ?? {}),
+    config: flags.bool("no-central-config") ? {} : (Proxy?.Config ?? {}),
     env: (variable) => platform.host.env(variable),
   };
 }
@@ -430,14 +405,6 @@ function readMetricsTls({ flags }: CommandContext): MetricsTls | undefined {
   throw new Failure(
     "Must provide a CA (-prometheus-ca-file or -prometheus-ca-path) as well as -prometheus-cert-file and -prometheus-key-file to enable TLS for prometheus metrics",
   );
-}
-
-/**
- * Reads the name of the agent's datacenter. Returns "" if the token may not read it. Envoy needs it
- * only for the tags of metrics.
- */
-async function readDatacenter(api: ApiClient): Promise<string> {
-  return decodeSelf((await readSelfIfAllowed(api)) ?? "{}").Config.Datacenter;
 }
 
 /**

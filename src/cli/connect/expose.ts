@@ -3,24 +3,10 @@
  * connect to it.
  */
 import { goQuote } from "../../encoding/go/index.ts";
-import { jsonDecoder, struct, text } from "../../model/index.ts";
-import { createApiClient, unexpectedStatus, type ApiClient } from "../api/api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-
-/** The fields that the command changes. It writes all others back as they are. */
-interface IngressEntry {
-  readonly ModifyIndex?: number;
-  readonly Listeners?: readonly Listener[] | null;
-}
-interface Listener {
-  readonly Port: number;
-  readonly Protocol: string;
-  readonly Services: readonly { readonly Name: string }[] | null;
-}
-
-const decodeIntention = jsonDecoder(struct("Intention", { Action: text() }), { unknown: "ignore" });
 
 export const connectExpose: Command = {
   name: "connect expose",
@@ -85,15 +71,16 @@ async function addService(
   gateway: string,
   Name: string,
 ): Promise<void> {
-  const json = await prefixErrors(
+  const entry = await prefixErrors(
     "Error fetching existing ingress gateway configuration",
-    api.fetchIfFound(`/v1/config/ingress-gateway/${gateway}`),
+    api
+      .request("GET /v1/config/ingress-gateway/:name", { path: gateway })
+      .then((response) => (response.status === 404 ? undefined : response.json())),
   );
-  const { Hash: _hash, ...entry } = JSON.parse(json ?? "{}") as IngressEntry & { Hash?: number };
 
   const Port = flags.int("port");
   const Protocol = flags.text("protocol") || "tcp";
-  const existing = entry.Listeners?.find((listener) => listener.Port === Port);
+  const existing = entry?.Listeners?.find((listener) => listener.Port === Port);
   if (existing !== undefined && existing.Protocol !== Protocol) {
     throw new Failure(
       `Listener on port ${Port} already configured with conflicting protocol ${goQuote(existing.Protocol)}`,
@@ -106,18 +93,24 @@ async function addService(
   }
   const service = { Name, Hosts: flags.has("host") ? flags.list("host") : null };
   const Services = replaceOrAppend(existing?.Services, previous, service);
-  const Listeners = replaceOrAppend(entry.Listeners, existing, {
+  const Listeners = replaceOrAppend(entry?.Listeners, existing, {
     ...existing,
     Port,
     Protocol,
     Services,
   });
 
-  const writing = api.fetch("PUT", "/v1/config", {
-    query: [["cas", String(entry.ModifyIndex ?? 0)]],
-    body: JSON.stringify({ ...entry, Kind: "ingress-gateway", Name: gateway, Listeners }),
+  const writing = api.call("PUT /v1/config", {
+    query: { cas: entry?.ModifyIndex ?? 0 },
+    body: JSON.stringify({
+      ...entry,
+      Kind: "ingress-gateway",
+      Name: gateway,
+      Listeners,
+      Hash: undefined,
+    }),
   });
-  if ((await prefixErrors("Error writing ingress config entry", writing)).trim() !== "true") {
+  if (!(await prefixErrors("Error writing ingress config entry", writing))) {
     throw new Failure(
       "Ingress config entry was changed while attempting to update, please try again.",
     );
@@ -139,17 +132,14 @@ const replaceOrAppend = <T>(
  * @returns false if an intention for these two services already allows the connection
  */
 async function allow(api: ApiClient, source: string, destination: string): Promise<boolean> {
-  const path = "/v1/connect/intentions/exact";
-  const query = [
-    ["source", source],
-    ["destination", destination],
-  ] as const;
-  const reading = api.send({ method: "GET", path, query }).then(({ status, body }) => {
-    if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
-    return status === 200 && decodeIntention(body).Action === "allow";
-  });
-  if (await prefixErrors("Error looking up existing intention", reading)) return false;
+  const query = { source, destination };
+  const reading = api.callIfFound("GET /v1/connect/intentions/exact", { query });
+  const existing = await prefixErrors("Error looking up existing intention", reading);
+  if (existing?.Action === "allow") return false;
   const body = JSON.stringify({ SourceType: "consul", Action: "allow" });
-  await prefixErrors("Error upserting intention", api.fetch("PUT", path, { query, body }));
+  await prefixErrors(
+    "Error upserting intention",
+    api.call("PUT /v1/connect/intentions/exact", { query, body }),
+  );
   return true;
 }

@@ -75,7 +75,7 @@ export async function registerGateway(
           },
   });
 
-  const registered = api.fetch("PUT", "/v1/agent/service/register", { body });
+  const registered = api.call("PUT /v1/agent/service/register", { body });
   await prefixErrors(`Error registering service "${name}"`, registered);
   return id;
 }

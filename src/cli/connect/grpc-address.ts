@@ -1,6 +1,5 @@
 /** Finds the gRPC port of the agent, from which Envoy gets its configuration. */
 import { splitHostPort } from "../../encoding/go/index.ts";
-import { jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
 import { readApiConfig, readAuthorities } from "../api/api-config.ts";
@@ -9,13 +8,6 @@ import type { GrpcAddress } from "./envoy-bootstrap.ts";
 
 const DEFAULT_PORT = 8502;
 const WILDCARD = /^tcp:\/\/(?:0\.0\.0\.0|\[::\]):(\d+)$/;
-
-const decodeSelf = jsonDecoder(
-  struct("Self", {
-    DebugConfig: struct("DebugConfig", { GRPCAddrs: list(text()), GRPCTLSAddrs: list(text()) }),
-  }),
-  { unknown: "ignore" },
-);
 
 /**
  * Finds the address and the TLS settings with which Envoy reaches the agent's gRPC port.
@@ -69,7 +61,7 @@ async function askAgent({ stderr }: CommandContext, api: ApiClient, host: string
     );
     return guess;
   }
-  const { GRPCAddrs, GRPCTLSAddrs } = decodeSelf(self).DebugConfig;
+  const { GRPCAddrs, GRPCTLSAddrs } = self.DebugConfig;
   const isTls = (GRPCAddrs ?? []).length === 0;
   const urls = ((isTls ? GRPCTLSAddrs : GRPCAddrs) ?? []).map((url) =>
     url.replace(WILDCARD, (_, port: string) => `tcp://${hostPort({ host, port: Number(port) })}`),

@@ -1,17 +1,16 @@
 /** `rollcall connect proxy`: runs the built-in proxy of the service mesh. */
+import { ApiResponse, requestOf } from "../../api/index.ts";
 import { watchChanges } from "../../agent/watches/index.ts";
 import {
-  decodeRegistration,
   DEFAULT_TIMEOUTS,
   runProxy,
   settingsOf,
   type AgentApi,
-  type GetRequest,
   type ProxySettings,
 } from "../../mesh/proxy/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { parseAddress, parseUpstream, TrafficTable } from "../../forward/index.ts";
-import { foldCase, jsonDecoder, map, struct, text } from "../../model/index.ts";
+import { foldCase } from "../../model/index.ts";
 import { hostPort, pause, type Logger, type Platform } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
@@ -32,11 +31,6 @@ import { readProxySelection } from "./proxy-selection.ts";
  * agent deregisters the proxy.
  */
 const TTL = { check: "30s", deregister: "1m0s", refreshMs: 10_000 } as const;
-
-const decodeServices = jsonDecoder(
-  map(struct("AgentService", { ID: text(), Proxy: struct("P", { DestinationServiceID: text() }) })),
-  { unknown: "ignore" },
-);
 
 export const connectProxy: Command = {
   name: "connect proxy",
@@ -131,7 +125,11 @@ Usage: rollcall connect proxy [options]
 
 function agentApi(client: ApiClient, { clock }: Platform, logger: Logger): AgentApi {
   return {
-    async *follow({ path, query = [], usesHash = false }, signal) {
+    client,
+    async *follow(signal, endpoint, ...options) {
+      const { path, query = [] } = requestOf(endpoint, ...options);
+      // A registration has no index, so its requests block on the hash of the last response.
+      const usesHash = endpoint === "GET /v1/agent/service/:service";
       const changes = watchChanges({
         clock,
         logger,
@@ -142,14 +140,14 @@ function agentApi(client: ApiClient, { clock }: Platform, logger: Logger): Agent
         signal,
       });
       try {
-        for await (const { json } of changes) yield json;
+        for await (const { json: body } of changes) {
+          const response = { status: 200, body, headers: new Map() };
+          if (body !== "null") yield new ApiResponse(response, endpoint).value();
+        }
       } catch (error) {
         if (!signal.aborted) throw error;
       }
     },
-    send: (path, query, signal) => client.send({ method: "GET", path, query, signal }),
-    get: ({ path, query = [] }, signal) => client.fetch("GET", path, { query, signal }),
-    post: (path, body, signal) => client.fetch("POST", path, { body, signal }),
   };
 }
 
@@ -175,13 +173,11 @@ async function configure(
   const { proxyId, sidecarFor } = readProxySelection(context);
   const id = sidecarFor === "" ? proxyId : await findSidecar(api, sidecarFor, signal);
   if (id !== "") {
-    const source: GetRequest = { path: `/v1/agent/service/${id}`, usesHash: true };
-    const first = settingsOf(decodeRegistration(await api.get(source, signal)));
+    const endpoint = "GET /v1/agent/service/:service";
+    const first = settingsOf(await api.client.call(endpoint, { path: id, signal }));
     const settings = (async function* () {
-      for await (const body of api.follow(source, signal)) {
-        // "null" after the proxy was deregistered: it continues with its last settings.
-        if (body !== "null") yield settingsOf(decodeRegistration(body));
-      }
+      // After the proxy was deregistered, it continues with its last settings.
+      for await (const one of api.follow(signal, endpoint, { path: id })) yield settingsOf(one);
     })();
     const summary = [
       ["Configuration mode", "Agent API"],
@@ -231,11 +227,11 @@ function withListeners(
  * @throws {Error} with Consul's text unless there is exactly one
  */
 async function findSidecar(api: AgentApi, serviceId: string, signal: AbortSignal): Promise<string> {
-  const reading = api.get({ path: "/v1/agent/services" }, signal).then(decodeServices);
+  const reading = api.client.call("GET /v1/agent/services", { signal });
   const errorPrefix = `Failed looking up sidecar proxy info for ${serviceId}`;
   const services = (await prefixErrors(errorPrefix, reading)) ?? {};
   const ids = Object.values(services)
-    .filter(({ Proxy }) => foldCase(Proxy.DestinationServiceID) === foldCase(serviceId))
+    .filter(({ Proxy }) => foldCase(Proxy?.DestinationServiceID ?? "") === foldCase(serviceId))
     .map(({ ID }) => ID);
   const [id, ...others] = ids;
   if (id === undefined) throw new Error(`No sidecar proxy registered for ${serviceId}`);
@@ -307,7 +303,7 @@ async function register(
     },
   });
   let registeredToken = await client.tokenFile?.read();
-  await client.fetch("PUT", "/v1/agent/service/register", { body });
+  await client.call("PUT /v1/agent/service/register", { body });
 
   const stopped = new AbortController();
   const heartbeat = async (): Promise<void> => {
@@ -315,12 +311,12 @@ async function register(
       await pause(clock, TTL.refreshMs, stopped.signal);
       if (stopped.signal.aborted) return;
       try {
-        await client.fetch("PUT", `/v1/agent/check/pass/${id}-ttl`);
+        await client.call("PUT /v1/agent/check/pass/:check", { path: `${id}-ttl` });
 
         // The agent updates the catalog with the token of the last registration.
         const token = await client.tokenFile?.read();
         if (token === registeredToken) continue;
-        await client.fetch("PUT", "/v1/agent/service/register", { body, signal: stopped.signal });
+        await client.call("PUT /v1/agent/service/register", { body, signal: stopped.signal });
         registeredToken = token;
       } catch (error) {
         logger.warn("Cannot refresh the proxy's check; the agent may deregister the proxy", {
@@ -334,12 +330,17 @@ async function register(
   return {
     [Symbol.asyncDispose]: async () => {
       stopped.abort();
-      await client.fetch("PUT", `/v1/agent/service/deregister/${id}`).catch((error: unknown) => {
-        logger.warn("Cannot deregister the proxy; the agent will remove it after its check fails", {
-          id,
-          error: messageOf(error),
+      await client
+        .call("PUT /v1/agent/service/deregister/:service", { path: id })
+        .catch((error: unknown) => {
+          logger.warn(
+            "Cannot deregister the proxy; the agent will remove it after its check fails",
+            {
+              id,
+              error: messageOf(error),
+            },
+          );
         });
-      });
     },
   };
 }

@@ -4,18 +4,10 @@
  */
 import { goQuote } from "../../encoding/go/index.ts";
 import {
-  any,
+  ConnectProxyConfig,
   DEFAULT_OUTBOUND_PORT,
-  ExposeConfig,
-  int,
-  jsonDecoder,
-  list,
-  map,
-  struct,
-  text,
-  TransparentProxyConfig,
   portOfSetting,
-  type Static,
+  zeroValue,
 } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { describeExitError, startProgram } from "../base/child-program.ts";
@@ -29,25 +21,6 @@ import {
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { redirectRules, type Redirection } from "./redirect-rules.ts";
-
-const ProxyService = struct("AgentService", {
-  Kind: text(),
-  Port: int(),
-  Proxy: struct("ConnectProxyConfig", {
-    DestinationServiceID: text(),
-    Config: map(any()),
-    Expose: ExposeConfig,
-    TransparentProxy: TransparentProxyConfig,
-  }),
-});
-const decodeProxy = jsonDecoder(ProxyService, { unknown: "ignore" });
-const decodeNode = jsonDecoder(struct("NodeServiceList", { Services: list(ProxyService) }), {
-  unknown: "ignore",
-});
-const decodeChecks = jsonDecoder(
-  map(struct("AgentCheck", { ServiceID: text(), ExposedPort: int() })),
-  { unknown: "ignore" },
-);
 
 export const connectRedirectTraffic: Command = {
   name: "connect redirect-traffic",
@@ -175,23 +148,16 @@ async function portsOf(context: CommandContext): Promise<Ports> {
 const FAILED = "Failed to create configuration to apply traffic redirection rules";
 
 /** Reads the registration from the agent, or from the catalog if `node` is not empty. */
-async function readProxy(
-  api: ApiClient,
-  id: string,
-  node: string,
-): Promise<Static<typeof ProxyService>> {
+async function readProxy(api: ApiClient, id: string, node: string) {
   const errorPrefix = `${FAILED}: failed to fetch proxy service from Consul`;
   if (node === "") {
-    return decodeProxy(
-      await prefixErrors(`${errorPrefix} Agent`, api.fetch("GET", `/v1/agent/service/${id}`)),
-    );
+    const reading = api.call("GET /v1/agent/service/:service", { path: id });
+    const service = await prefixErrors(`${errorPrefix} Agent`, reading);
+    return { ...service, Proxy: service.Proxy ?? zeroValue(ConnectProxyConfig) };
   }
-  const query = [
-    ["filter", `ID == ${goQuote(id)}`],
-    ["merge-central-config", ""],
-  ] as const;
-  const reading = api.fetch("GET", `/v1/catalog/node-services/${node}`, { query });
-  const [proxy] = decodeNode(await prefixErrors(errorPrefix, reading)).Services ?? [];
+  const query = { filter: `ID == ${goQuote(id)}`, "merge-central-config": true };
+  const reading = api.call("GET /v1/catalog/node-services/:node", { path: node, query });
+  const [proxy] = (await prefixErrors(errorPrefix, reading)).Services ?? [];
   if (proxy !== undefined) return proxy;
   throw new Failure(`${FAILED}: proxy service with ID ${goQuote(id)} not found`);
 }
@@ -209,9 +175,7 @@ async function registeredPorts(context: CommandContext, id: string): Promise<Por
   }
   const checks =
     Proxy.Expose.Checks && node === ""
-      ? Object.values(
-          decodeChecks(await prefixErrors(FAILED, api.fetch("GET", "/v1/agent/checks"))) ?? {},
-        )
+      ? Object.values((await prefixErrors(FAILED, api.call("GET /v1/agent/checks"))) ?? {})
       : [];
   const ofMetrics = ["envoy_prometheus_bind_addr", "envoy_stats_bind_addr"].map((key) => {
     const address = Proxy.Config?.[key];

@@ -23,7 +23,7 @@ export function parseUpstreams(given: readonly string[]): readonly UpstreamSetti
   }
 }
 
-interface OpenOptions extends Omit<LocalPortsOptions, "platform" | "get" | "fileOf"> {
+interface OpenOptions extends Omit<LocalPortsOptions, "platform" | "fileOf"> {
   readonly api: ApiClient;
 }
 
@@ -32,7 +32,6 @@ export function openUpstreams(context: CommandContext, options: OpenOptions): Pr
   const opening = openLocalPorts({
     ...options,
     platform: context.platform,
-    get: (path, query, signal) => options.api.send({ method: "GET", path, query, signal }),
     fileOf: stateFiles(context, options),
   });
   return prefixErrors("Error opening a local port", opening);

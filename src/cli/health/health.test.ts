@@ -1,8 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
+import type { ApiRequest } from "../../api/index.ts";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { refused } from "../../errors/index.ts";
 import { revisionOf, RUN_META } from "../../status/index.ts";
-import type { ApiClient, ApiRequest } from "../api/api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import type { CliHost } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost, runScripted, startCommandFixture } from "../testkit.ts";
@@ -221,7 +222,7 @@ test.each([
       return { status: 200, headers, body: JSON.stringify(bodies[path] ?? []) };
     };
     const api = { send } as unknown as ApiClient;
-    const request = { api, datacenter, blocking: [], signal: new AbortController().signal };
+    const request = { api, datacenter, blocking: {}, signal: new AbortController().signal };
 
     const all = await readHealth({ ...request, service: undefined });
     const one = await readHealth({ ...request, service: "web" });

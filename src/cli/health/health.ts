@@ -1,6 +1,5 @@
 /** `rollcall health`: prints the status of services or of their instances, with the reasons. */
 import { refused, RollcallError } from "../../errors/index.ts";
-import type { Query } from "../../encoding/go/index.ts";
 import { isHalted, type Status } from "../../status/index.ts";
 import { deadlineSignal, followQuery, pause } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
@@ -18,7 +17,12 @@ import { flag } from "../base/flags.ts";
 import { formatTable, printable } from "../output/table.ts";
 import { painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
 import { formatQueryAnswers, readQueryAnswers } from "./query-answers.ts";
-import { readHealth, type HealthReport, type HealthResult } from "./read-health.ts";
+import {
+  readHealth,
+  type HealthReport,
+  type HealthRequest,
+  type HealthResult,
+} from "./read-health.ts";
 
 /**
  * The wait time of blocking queries. It is short, because a new fault of an agent or a sidecar does
@@ -68,7 +72,7 @@ Usage: rollcall health [options] [SERVICE]
     }
 
     using api = await createApiClient(context);
-    const first = await prefixErrors(ERROR_PREFIX, readInTime(context, api, []));
+    const first = await prefixErrors(ERROR_PREFIX, readInTime(context, api, {}));
     if (flags.bool("watch")) return await watchHealth(context, api, first);
 
     const { report } = first;
@@ -89,7 +93,7 @@ Usage: rollcall health [options] [SERVICE]
 async function readInTime(
   { args: [service], flags, platform }: CommandContext,
   api: ApiClient,
-  blocking: Query,
+  blocking: HealthRequest["blocking"],
   interrupted?: AbortSignal,
 ): Promise<HealthResult> {
   using deadline = deadlineSignal(platform.clock, TIMEOUT_MS, {
@@ -133,13 +137,8 @@ async function watchHealth(
     gapMs: PAUSE_MS,
     retryMs: () => PAUSE_MS,
     read: async (minIndex) => {
-      const blocking = minIndex === 0 ? {} : { index: String(minIndex), wait: WAIT };
-      const { report, index } = await readInTime(
-        context,
-        api,
-        Object.entries<string>(blocking),
-        signal,
-      );
+      const blocking = minIndex === 0 ? {} : { index: minIndex, wait: WAIT };
+      const { report, index } = await readInTime(context, api, blocking, signal);
       return { report, index: Number(index) };
     },
     onResult: ({ report }) => printIfChanged(report),

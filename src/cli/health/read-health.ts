@@ -1,9 +1,9 @@
 /**
  * Reads the health of all services, or of the instances of one service, by the rules of the web UI.
  */
-import type { CatalogSummary, CheckServiceNode, Member } from "@rollcall/client";
+import type { CheckServiceNode } from "@rollcall/client";
+import { Api } from "../../api/index.ts";
 import { refused } from "../../errors/index.ts";
-import type { Query } from "../../encoding/go/index.ts";
 import {
   byExplanation,
   compareInstances,
@@ -22,7 +22,7 @@ import {
   type MemberFaults,
   type Status,
 } from "../../status/index.ts";
-import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import type { QueryAnswer } from "./query-answers.ts";
 import { RolloutReader } from "../kv/rollout-reader.ts";
 import { readRollouts, type RolloutRow } from "./read-rollouts.ts";
@@ -51,7 +51,7 @@ export interface HealthRequest {
   /** The datacenter, or "" for that of the agent. */
   readonly datacenter: string;
   /** The parameters of a blocking query, if the request is to wait for a change. */
-  readonly blocking: Query;
+  readonly blocking: Readonly<{ index?: number; wait?: string }>;
   readonly signal: AbortSignal;
 }
 export type HealthResult = Readonly<{ report: HealthReport; index: bigint }>;
@@ -67,11 +67,13 @@ export function readHealth(request: HealthRequest): Promise<HealthResult> {
 }
 
 async function readServices(request: HealthRequest): Promise<HealthResult> {
-  const summary = await get<CatalogSummary>(request, "internal/ui/summary", request.blocking);
+  const summary = await apiOf(request).request("GET /v1/internal/ui/summary", {
+    query: request.blocking,
+  });
   const faults = await readFaults(request);
   const services = await readServicesOn(request, [...faults.unsynced.keys()]);
 
-  const { all } = overviewOf(summary.value, { ...faults, services });
+  const { all } = overviewOf(summary.json(), { ...faults, services });
   const Services = [...all.values()].toSorted(worstFirst).map((health) => ({
     Name: health.name,
     Status: health.status,
@@ -87,27 +89,27 @@ async function readServicesOn(request: HealthRequest, nodes: readonly string[]) 
   const services = new Map(nodes.map((node) => [node, [] as string[]]));
   if (nodes.length === 0) return services;
 
-  type Listed = Readonly<{ Name: string; Nodes: readonly string[] | null; PeerName?: string }>;
-  const { value } = await get<readonly Listed[]>(request, "internal/ui/services");
-  for (const { Name, Nodes } of value.filter(({ PeerName }) => !PeerName)) {
+  const listed = await apiOf(request).call("GET /v1/internal/ui/services");
+  for (const { Name, Nodes } of (listed ?? []).filter(({ PeerName }) => !PeerName)) {
     for (const node of Nodes ?? []) services.get(node)?.push(Name);
   }
   return services;
 }
 
 async function readInstances(request: HealthRequest, Service: string): Promise<HealthResult> {
-  type Records = readonly CheckServiceNode[];
-  const own = await get<Records>(request, `health/service/${Service}`, request.blocking);
+  const [api, path, query] = [apiOf(request), Service, request.blocking];
+  const own = await api.request("GET /v1/health/service/:service", { path, query });
+  const records = own.json() ?? [];
   // Without the permission for a service, its instances are hidden, but this request would fail.
   const inMesh =
-    own.value.length === 0 ? own : await get<Records>(request, `health/connect/${Service}`);
-  const owner = own.value[0]?.Service.Proxy?.DestinationServiceName || Service;
+    records.length === 0 ? own : await api.request("GET /v1/health/connect/:service", { path });
+  const owner = records[0]?.Service.Proxy?.DestinationServiceName || Service;
   const faults = faultsForService(await readFaults(request), owner);
 
-  const proxies = inMesh.value
+  const proxies = (inMesh.json() ?? [])
     .filter((record) => record.Service.Kind === "connect-proxy")
     .map(instanceOf);
-  const instances = withSidecars(own.value.map(instanceOf), proxies);
+  const instances = withSidecars(records.map(instanceOf), proxies);
   const attached = new Set(instances.flatMap(({ sidecars }) => sidecars ?? []));
   // A proxy without an instance on its node has a row of its own.
   const Instances = [...instances, ...proxies.filter((proxy) => !attached.has(proxy))]
@@ -121,7 +123,7 @@ async function readInstances(request: HealthRequest, Service: string): Promise<H
   const report = { Service, Instances, FilteredByACLs: own.isPartial };
 
   const reader = new RolloutReader(request.api, { signal: request.signal, consistent: false });
-  const Rollouts = await readRollouts(reader, own.value);
+  const Rollouts = await readRollouts(reader, records);
   return { report: Rollouts.length === 0 ? report : { ...report, Rollouts }, index: own.index };
 }
 
@@ -147,26 +149,18 @@ function verdictOf(instance: Instance, faults: MemberFaults): { status: Status; 
  */
 async function readFaults(request: HealthRequest): Promise<MemberFaults> {
   const { datacenter } = request;
-  const query: Query = [["filter", FAULTS_FILTER]];
-  const { value } = await get<readonly Member[] | null>(request, "agent/members", query);
+  const query = { filter: FAULTS_FILTER };
+  const response = await apiOf(request).request("GET /v1/agent/members", { query });
   return memberFaultsOf(
-    (value ?? []).filter(({ Tags }) => datacenter === "" || Tags?.["dc"] === datacenter),
+    (response.json() ?? []).filter(({ Tags }) => datacenter === "" || Tags?.["dc"] === datacenter),
   );
 }
 
-type Decoded<T> = Readonly<{ value: T; index: bigint; isPartial: boolean }>;
-
-async function get<T>(
-  { api, signal }: HealthRequest,
-  endpoint: string,
-  query: Query = [],
-): Promise<Decoded<T>> {
-  const path = `/v1/${endpoint}`;
-  const { status, body, index, headers } = await api.send({ method: "GET", path, query, signal });
-  if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
-  if (status === 404 || headers.get("content-type")?.startsWith("application/json") !== true) {
-    throw refused(`The agent does not serve ${path}. Point -http-addr at a Rollcall agent`);
-  }
-  const isPartial = headers.get("x-consul-results-filtered-by-acls") === "true";
-  return { value: JSON.parse(body) as T, index, isPartial };
-}
+/** Returns a client that has the request's signal, and accepts only a Rollcall agent's responses. */
+const apiOf = ({ api, signal }: HealthRequest): Api =>
+  new Api(async (request) => {
+    const response = await api.send({ ...request, signal });
+    const isJson = response.headers.get("content-type")?.startsWith("application/json") === true;
+    if (response.status !== 404 && (response.status !== 200 || isJson)) return response;
+    throw refused(`The agent does not serve ${request.path}. Point -http-addr at a Rollcall agent`);
+  });

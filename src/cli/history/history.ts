@@ -1,21 +1,15 @@
 /** `rollcall history` and `rollcall history purge`: who changed what, and when. */
-import { formatTime, type Query } from "../../encoding/go/index.ts";
+import type { QueryOf } from "../../api/index.ts";
+import { formatTime } from "../../encoding/go/index.ts";
 import {
   HistoryPage,
   HISTORY_PAGE_ROWS_MAX,
-  type HistoryGap,
-  jsonDecoder,
   jsonEncoder,
   prettyJson,
-  HistoryPurge,
+  type HistoryGap,
   type StateChange,
 } from "../../model/index.ts";
-import {
-  createApiClient,
-  isPathRefused,
-  unexpectedStatus,
-  type ApiClient,
-} from "../api/api-client.ts";
+import { createApiClient, isPathRefused, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,
@@ -30,9 +24,9 @@ import { readKey } from "../api/kv-api.ts";
 import { formatTable } from "../output/table.ts";
 import { formatDifference, linesOf, printable } from "../output/difference.ts";
 
+type Query = QueryOf<"GET /v1/history">;
+
 const DEFAULT_ROWS = 100;
-const decodePage = jsonDecoder(HistoryPage, { unknown: "ignore" });
-const decodePurged = jsonDecoder(HistoryPurge, { unknown: "ignore" });
 
 /**
  * The flags that select changes. They have the same names as the query parameters of the HTTP API.
@@ -96,13 +90,9 @@ Usage: rollcall history [options] [PREFIX]
     if (format !== "pretty" && format !== "json") {
       throw new Failure("-format must be pretty or json");
     }
-    const query: Query = [
-      ...FILTERS.filter(({ name }) => flags.has(name)).map(
-        ({ name }) => [name, flags.text(name)] as const,
-      ),
-      ...args.map((prefix) => ["prefix", prefix] as const),
-      ...(flags.bool("diff") ? [["values", ""] as const] : []),
-    ];
+    const given = FILTERS.filter(({ name }) => flags.has(name));
+    const filters = Object.fromEntries(given.map(({ name }) => [name, flags.text(name)]));
+    const query = { ...filters, prefix: args[0], values: flags.bool("diff") };
     using api = await createApiClient(context);
     const limit = flags.has("limit") ? Number(flags.uint("limit")) || Infinity : DEFAULT_ROWS;
     const found = await readHistory(api, query, { limit });
@@ -143,7 +133,7 @@ Usage: rollcall history purge [options]
       "This deletes the entire history, so you won't be able to undo earlier changes",
     );
 
-    const request = api.fetch("DELETE", "/v1/history").then(decodePurged);
+    const request = api.call("DELETE /v1/history");
     const { Purged, Missing } = await prefixErrors("Error purging the history", request);
     if (Purged?.length) context.stdout(`Purged the history on ${Purged.join(", ")}\n`);
     if (!Missing?.length) return 0;
@@ -165,12 +155,12 @@ export async function readHistory(
 ): Promise<HistoryPage> {
   const [servers, gaps] = [new Set<string>(), new Map<string, HistoryGap>()];
   const Changes: StateChange[] = [];
-  for (let cursor: Query = []; ;) {
+  for (let cursor: Query = {}; ;) {
     const size = Math.min(isWanted ? Infinity : limit - Changes.length, HISTORY_PAGE_ROWS_MAX);
-    const request = api.fetch("GET", "/v1/history", {
-      query: [...query, ...cursor, ["limit", String(size)]],
+    const request = api.call("GET /v1/history", {
+      query: { ...query, ...cursor, limit: size },
     });
-    const page = await prefixErrors("Error reading the history", request.then(decodePage));
+    const page = await prefixErrors("Error reading the history", request);
     if (page.Server === "") {
       throw new Failure("Error! The server that responded is running Consul, which has no history");
     }
@@ -180,7 +170,7 @@ export async function readHistory(
     if (page.Next === "" || Changes.length >= limit) {
       return { ...page, Server: [...servers].join(", "), Gaps: [...gaps.values()], Changes };
     }
-    cursor = [["before", page.Next]];
+    cursor = { before: page.Next };
   }
 }
 
@@ -236,13 +226,13 @@ async function readDifferences(
   const hasValue = ({ Kind, ID }: StateChange): boolean => ID !== "" || VALUE_KINDS.includes(Kind);
   const kinds = new Set(rows.filter(hasValue).map(({ Kind }) => Kind));
   const wanted = new Set(rows.filter(hasValue).map((row) => idOf(row, row.Index)));
-  const query = Object.entries({
+  const query = {
     // A later change can have given a policy or role another name.
     prefix: kinds.has("acl") ? "" : prefix,
     kind: [...kinds].join(),
-    values: "",
-    after: String(rows.at(-1)?.Index),
-  });
+    values: true,
+    after: rows.at(-1)?.Index,
+  };
   const isWanted = (row: StateChange): boolean => wanted.has(idOf(row, row.Previous?.Index));
   const later = wanted.size === 0 ? [] : (await readHistory(api, query, { isWanted })).Changes;
   const replaced = new Map(later?.map((row) => [idOf(row, row.Previous?.Index), row.Previous]));
@@ -288,17 +278,22 @@ async function readCurrent(
     const { entry } = await readKey(api, Name);
     return entry && { ...entry, Index: entry.ModifyIndex };
   }
-  const path =
-    Kind === "acl"
-      ? `/v1/acl/${Name.split("/")[0]}/${ID}`
-      : `/v1/config/${Kind === "intention" ? "service-intentions/" : ""}${Name}`;
-  const response = await api.send({ method: "GET", path });
-  const { status, body: json } = response;
-  if (status === 404 || isPathRefused(response)) return undefined;
-  if (status !== 200) throw unexpectedStatus(status, json);
+  const response = await (Kind === "acl"
+    ? readAclRecord(api, Name, ID)
+    : api.request("GET /v1/config/:kindAndName", {
+        path: `${Kind === "intention" ? "service-intentions/" : ""}${Name}`,
+      }));
+  if (response.status === 404 || isPathRefused(response)) return undefined;
 
-  const { ModifyIndex } = JSON.parse(json) as { readonly ModifyIndex: number };
+  const { ModifyIndex } = response.value();
   // A development agent indents its responses.
-  const compact = json.replaceAll(/\n\s*|("[^"\\]*(?:\\.[^"\\]*)*")| /g, "$1");
+  const compact = response.body.replaceAll(/\n\s*|("[^"\\]*(?:\\.[^"\\]*)*")| /g, "$1");
   return { Index: ModifyIndex, Flags: 0n, Value: Buffer.from(compact) };
+}
+
+/** @param name the record's kind and name, such as `policy/web` */
+function readAclRecord(api: ApiClient, name: string, path: string) {
+  if (name.startsWith("policy/")) return api.request("GET /v1/acl/policy/:policy", { path });
+  if (name.startsWith("role/")) return api.request("GET /v1/acl/role/:role", { path });
+  return api.request("GET /v1/acl/binding-rule/:rule", { path });
 }

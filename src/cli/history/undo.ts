@@ -1,7 +1,8 @@
 /** `rollcall undo`: reverts one request. The rules are in client/src/undo.ts. */
+import type { ApiRequest } from "../../api/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { describeUsers } from "../acl/recent-users.ts";
-import { createApiClient, type ApiClient, type ApiRequest } from "../api/api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import {
   checkArgumentCount,

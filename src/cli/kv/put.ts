@@ -109,7 +109,7 @@ async function readArguments(
     return { key, value: decodeBase64(Buffer.from(value).toString("latin1")) };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
-    // Consul 1.8 writes the part that it could decode. Rollcall writes nothing.
+    // Nothing is written, not even the part that could be decoded.
     throw new Failure(`Error! Cannot base 64 decode data: ${messageOf(error)}`);
   }
 }

@@ -115,7 +115,7 @@ async function restoreTree(context: CommandContext, prefix: string): Promise<num
     throw new Failure("Error! -recurse can't be combined with -index, -list or -stale");
   }
   using api = await createApiClient(context);
-  const query = Object.entries({ kind: "key", prefix });
+  const query = { kind: "key", prefix };
   const { Server, Changes } = await readHistory(api, query, {
     limit: 1,
     isWanted: (row) => row.IsRecursive,

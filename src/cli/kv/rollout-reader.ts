@@ -1,41 +1,38 @@
 /** Reads the state of rollouts with Consul's HTTP API. No read counts as a use of its subject. */
 import type { CheckServiceNode } from "@rollcall/client";
-import type { Query } from "../../encoding/go/index.ts";
-import { DirEntry, isRedirectedKey, jsonDecoder, list } from "../../model/index.ts";
+import { Api, type ApiResponse } from "../../api/index.ts";
+import { isRedirectedKey, type DirEntry } from "../../model/index.ts";
 import {
   readersFilter,
   settingsPrefixesOf,
   type Folder,
   type Prefixes,
 } from "../../status/index.ts";
-import { unexpectedStatus, type ApiClient, type ApiResponse } from "../api/api-client.ts";
-
-const decodeEntries = jsonDecoder(list(DirEntry), { unknown: "ignore" });
+import type { ApiClient } from "../api/api-client.ts";
 
 /** The subject of a rollout: the instances of one service that read the same prefixes. */
 export type RolloutTarget = Readonly<{ service: string; prefixes: Prefixes }>;
 
 /** Each method throws a `RollcallError` if its request fails. */
 export class RolloutReader {
-  readonly #api: ApiClient;
-  readonly #signal: AbortSignal;
-  readonly #query: Query;
+  readonly #api: Api;
+  readonly #consistent: boolean;
 
   constructor(
     api: ApiClient,
     { signal, consistent }: Readonly<{ signal: AbortSignal; consistent: boolean }>,
   ) {
-    this.#api = api;
-    this.#signal = signal;
-    this.#query = consistent ? [["consistent", ""]] : [];
+    this.#api = new Api((request) => api.send({ ...request, isVisit: true, signal }));
+    this.#consistent = consistent;
   }
 
   /** Returns the visible services that read their settings from, above or below a prefix. */
   async findServices(prefix: string): Promise<readonly string[]> {
     const filter = readersFilter(prefix, { includesBelow: true });
-    const { status, body } = await this.#get("catalog/services", [["filter", filter]]);
-    if (status !== 200) throw unexpectedStatus(status, body);
-    return Object.keys(JSON.parse(body) as object).toSorted();
+    const query = { filter, consistent: this.#consistent };
+    return Object.keys(
+      (await this.#api.call("GET /v1/catalog/services", { query })) ?? {},
+    ).toSorted();
   }
 
   /**
@@ -52,10 +49,9 @@ export class RolloutReader {
 
   /** Returns a service's instances; undefined if the token may not read all of them. */
   async readInstances(service: string): Promise<readonly CheckServiceNode[] | undefined> {
-    const response = await this.#get(`health/service/${service}`);
-    if (isHidden(response)) return undefined;
-    if (response.status !== 200) throw unexpectedStatus(response.status, response.body);
-    return JSON.parse(response.body) as readonly CheckServiceNode[];
+    const read = { path: service, query: { consistent: this.#consistent } };
+    const response = await this.#api.request("GET /v1/health/service/:service", read);
+    return isHidden(response) ? undefined : (response.json() ?? []);
   }
 
   /** Returns the entries under each prefix; undefined if the token may not read all of them. */
@@ -70,24 +66,14 @@ export class RolloutReader {
   }
 
   async #readEntries(prefix: string): Promise<readonly DirEntry[] | undefined> {
-    let response = await this.#get(`kv/${prefix}`, [["recurse", ""]]);
+    const consistent = this.#consistent;
+    const read = (recurse: boolean) =>
+      this.#api.request("GET /v1/kv/:key", { path: prefix, query: { recurse, consistent } });
+    let response = await read(true);
     // An agent doesn't always report hidden keys, but it always refuses to read a single one.
-    if (response.status === 404 && !isHidden(response)) response = await this.#get(`kv/${prefix}`);
+    if (response.status === 404 && !isHidden(response)) response = await read(false);
 
-    if (isHidden(response)) return undefined;
-    if (response.status === 404) return [];
-    if (response.status !== 200) throw unexpectedStatus(response.status, response.body);
-    return decodeEntries(response.body) ?? [];
-  }
-
-  #get(endpoint: string, query: Query = []): Promise<ApiResponse> {
-    return this.#api.send({
-      method: "GET",
-      path: `/v1/${endpoint}`,
-      query: [...query, ...this.#query],
-      isVisit: true,
-      signal: this.#signal,
-    });
+    return isHidden(response) ? undefined : (response.valueIfFound() ?? []);
   }
 }
 
@@ -107,5 +93,5 @@ export const validPrefixesOf = (records: readonly CheckServiceNode[]): readonly 
 const isSettingsPrefix = (prefix: string): boolean =>
   prefix.endsWith("/") && !isRedirectedKey(prefix) && !/\p{C}/u.test(prefix);
 
-const isHidden = ({ reason, headers }: ApiResponse): boolean =>
-  reason === "permission-denied" || headers.get("x-consul-results-filtered-by-acls") === "true";
+const isHidden = ({ reason, isPartial }: ApiResponse): boolean =>
+  reason === "permission-denied" || isPartial;

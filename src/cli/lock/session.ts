@@ -3,7 +3,6 @@
  * disposed, then destroyed (Consul docs: "Sessions").
  */
 import { RollcallError } from "../../errors/index.ts";
-import { jsonDecoder, struct, text } from "../../model/index.ts";
 import { deadlineSignal, pause, type Clock } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 
@@ -12,8 +11,6 @@ const TTL_MS = 15_000;
 const RETRY_MS = 1000;
 /** Limits how long an agent that does not respond delays the end of the command. */
 const DESTROY_TIMEOUT_MS = 5000;
-
-const decodeSession = jsonDecoder(struct("Session", { ID: text() }), { unknown: "ignore" });
 
 export interface KeySession extends AsyncDisposable {
   readonly id: string;
@@ -47,9 +44,9 @@ export async function openSession(
   fields: SessionFields,
 ): Promise<KeySession> {
   const body = `${JSON.stringify({ ...fields, TTL: fields.TTL ?? `${TTL_MS / 1000}s` })}\n`;
-  const { ID: id } = decodeSession(await api.fetch("PUT", "/v1/session/create", { body }));
-  const put = (action: string, signal: AbortSignal) =>
-    ignoreFailure(api.send({ method: "PUT", path: `/v1/session/${action}/${id}`, signal }));
+  const { ID: id } = await api.call("PUT /v1/session/create", { body });
+  const put = (action: "renew" | "destroy", signal: AbortSignal) =>
+    ignoreFailure(api.request(`PUT /v1/session/${action}/:session`, { path: id, signal }));
   const renew: KeySession["renew"] = async (signal) => {
     const status = (await put("renew", signal))?.status;
     return status === 200 ? "renewed" : status === 404 ? "ended" : "failed";

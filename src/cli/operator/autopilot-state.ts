@@ -1,48 +1,14 @@
 /** `rollcall operator autopilot state`: prints what Autopilot knows about the servers. */
+import type { ApiResponse } from "../../api/index.ts";
 import { sortedEntries } from "../../collections/index.ts";
 import { formatDuration, goQuote } from "../../encoding/go/index.ts";
-import {
-  bool,
-  duration,
-  int,
-  jsonDecoder,
-  list,
-  map,
-  struct,
-  text,
-  type Static,
-} from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 
-const Server = struct("AutopilotServer", {
-  Name: text(),
-  Address: text(),
-  Version: text(),
-  Status: text(),
-  NodeType: text(),
-  NodeStatus: text(),
-  Healthy: bool(),
-  Condition: text(),
-  Reason: text(),
-  LastContact: duration(),
-  LastTerm: int(),
-  LastIndex: int(),
-  ReadReplica: bool(),
-  Meta: map(text()),
-});
-const State = struct("AutopilotState", {
-  Healthy: bool(),
-  FailureTolerance: int(),
-  OptimisticFailureTolerance: int(),
-  Leader: text(),
-  Voters: list(text()),
-  ReadReplicas: list(text()),
-  Servers: map(Server),
-});
-const decodeState = jsonDecoder(State, { unknown: "ignore" });
+type Response = ApiResponse<"GET /v1/operator/autopilot/state">;
+type State = ReturnType<Response["value"]>;
 
 export const operatorAutopilotState: Command = {
   name: "operator autopilot state",
@@ -61,19 +27,19 @@ Usage: rollcall operator autopilot state [options]
     const print = FORMATS[format];
     if (print === undefined) throw new Failure(`Unknown format: ${format}`);
     using api = await createApiClient(context);
-    const request = api.fetch("GET", "/v1/operator/autopilot/state");
-    stdout(`${print(await prefixErrors("Error querying Autopilot state", request))}\n`);
+    const request = api.request("GET /v1/operator/autopilot/state").then(print);
+    stdout(`${await prefixErrors("Error querying Autopilot state", request)}\n`);
     return 0;
   },
 };
 
 /** The function that formats the body of the response, for each value of -format. */
-const FORMATS: Readonly<Record<string, (body: string) => string>> = {
-  pretty: (body) => describeState(decodeState(body)),
-  json: (body) => JSON.stringify(JSON.parse(body), undefined, 4),
+const FORMATS: Readonly<Record<string, (response: Response) => string>> = {
+  pretty: (response) => describeState(response.value()),
+  json: (response) => JSON.stringify(response.json(), undefined, 4),
 };
 
-function describeState(state: Static<typeof State>): string {
+function describeState(state: State): string {
   const servers = sortedEntries(state.Servers ?? {});
   const replicas = (state.ReadReplicas ?? []).map((id) => `   ${id}`);
   return [
@@ -89,7 +55,7 @@ function describeState(state: Static<typeof State>): string {
   ].join("\n");
 }
 
-const describeServer = (server: Static<typeof Server>): readonly string[] => [
+const describeServer = (server: NonNullable<State["Servers"]>[string]): readonly string[] => [
   `      Name:            ${server.Name}`,
   `      Address:         ${server.Address}`,
   `      Version:         ${server.Version}`,

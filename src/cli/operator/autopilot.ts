@@ -1,17 +1,15 @@
 /** `rollcall operator autopilot`: prints and changes the Autopilot configuration. */
 import { formatDuration, goQuote, MILLISECOND } from "../../encoding/go/index.ts";
-import { AutopilotConfig, jsonDecoder, jsonEncoder } from "../../model/index.ts";
+import { AutopilotConfig, jsonEncoder } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, Failure, type Command } from "../base/command.ts";
 import { flag, type CommandFlags } from "../base/flags.ts";
 
-const PATH = "/v1/operator/autopilot/configuration";
-const decode = jsonDecoder(AutopilotConfig, { unknown: "ignore" });
 const encode = jsonEncoder(AutopilotConfig);
 
 async function readConfig(api: ApiClient): Promise<AutopilotConfig> {
-  const request = api.fetch("GET", PATH).then(decode);
+  const request = api.call("GET /v1/operator/autopilot/configuration");
   return await prefixErrors("Error querying Autopilot configuration", request);
 }
 
@@ -101,12 +99,12 @@ Usage: rollcall operator autopilot set-config [options]
     const current = await readConfig(api);
     const written = await prefixErrors(
       "Error setting Autopilot configuration",
-      api.fetch("PUT", PATH, {
-        query: [["cas", String(current.ModifyIndex)]],
+      api.call("PUT /v1/operator/autopilot/configuration", {
+        query: { cas: current.ModifyIndex },
         body: `${encode(withFlags(current, flags))}\n`,
       }),
     );
-    if (!written.includes("true")) {
+    if (!written) {
       throw new Failure("Configuration could not be atomically updated, please try again");
     }
     stdout("Configuration updated!\n");

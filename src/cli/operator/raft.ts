@@ -1,23 +1,9 @@
 /** `rollcall operator raft`: lists and changes the servers in the Raft configuration. */
-import { bool, int, jsonDecoder, list, struct, text } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { formatTable } from "../output/table.ts";
-
-const RaftServer = struct("RaftServer", {
-  ID: text(),
-  Node: text(),
-  Address: text(),
-  Leader: bool(),
-  ProtocolVersion: text(),
-  Voter: bool(),
-  LastIndex: int(),
-});
-const decodePeers = jsonDecoder(struct("RaftConfiguration", { Servers: list(RaftServer) }), {
-  unknown: "ignore",
-});
 
 /**
  * Describes how far a follower is behind the leader. The servers report their indexes at different
@@ -38,10 +24,10 @@ Usage: rollcall operator raft list-peers [options]
   flags: [...clientFlags, ...serverFlags],
   async run(context) {
     using api = await createApiClient(context);
-    const request = api.fetch("GET", "/v1/operator/raft/configuration");
+    const request = api.call("GET /v1/operator/raft/configuration");
     const { Servers } = await prefixErrors(
       "Error getting peers: Failed to retrieve raft configuration",
-      request.then(decodePeers),
+      request,
     );
     const leaderIndex = Servers?.find(({ Leader }) => Leader)?.LastIndex ?? 0;
     const rows = (Servers ?? []).map((server) => [
@@ -96,8 +82,8 @@ Usage: rollcall operator raft remove-peer [options]
       throw new Failure(`${errorPrefix}: an address or id is required for the peer to remove`);
     }
     using api = await createApiClient(context);
-    const removing = api.fetch("DELETE", "/v1/operator/raft/peer", {
-      query: id === "" ? [["address", address]] : [["id", id]],
+    const removing = api.call("DELETE /v1/operator/raft/peer", {
+      query: id === "" ? { address } : { id },
     });
     await prefixErrors(errorPrefix, removing);
     stdout(
@@ -120,10 +106,8 @@ Usage: rollcall operator raft transfer-leader [options]
   async run(context) {
     const { flags, stdout } = context;
     using api = await createApiClient(context);
-    const id = flags.text("id");
-    const transferring = api.fetch("POST", "/v1/operator/raft/transfer-leader", {
-      query: id === "" ? [] : [["id", id]],
-    });
+    const query = { id: flags.text("id") || undefined };
+    const transferring = api.call("POST /v1/operator/raft/transfer-leader", { query });
     await prefixErrors("Error transferring leadership", transferring);
     stdout("Success\n");
     return 0;

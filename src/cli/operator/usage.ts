@@ -3,16 +3,13 @@
  * have.
  */
 import { sortedEntries } from "../../collections/index.ts";
-import { jsonDecoder, map, ServiceUsage, struct } from "../../model/index.ts";
+import type { ServiceUsage } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { alignTabs } from "../output/table.ts";
 
-const decodeUsage = jsonDecoder(struct("Usage", { Usage: map(ServiceUsage) }), {
-  unknown: "ignore",
-});
 type Datacenter = readonly [name: string, usage: ServiceUsage];
 
 export const operatorUsageInstances: Command = {
@@ -39,13 +36,8 @@ Usage: rollcall operator usage instances [options]
     }
     using api = await createApiClient(context);
     const isGlobal = flags.bool("all-datacenters");
-    const request = api.fetch("GET", "/v1/operator/usage", {
-      query: isGlobal ? [["global", ""]] : [],
-    });
-    const { Usage } = await prefixErrors(
-      "Error fetching usage information",
-      request.then(decodeUsage),
-    );
+    const request = api.call("GET /v1/operator/usage", { query: { global: isGlobal } });
+    const { Usage } = await prefixErrors("Error fetching usage information", request);
     const datacenters = sortedEntries(Usage ?? {});
     if (!onlyMesh) {
       stdout(`${billableTotals(datacenters)}\n\n${table(billable(datacenters), isGlobal)}\n\n\n`);

@@ -1,12 +1,10 @@
 /** `rollcall operator verify`: compares the state of all servers. */
-import { adviceFor, jsonDecoder, Verification, type ReplicaResult } from "../../model/index.ts";
+import { adviceFor, type ReplicaResult } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
 import { Progress } from "../output/progress.ts";
 import { formatTable } from "../output/table.ts";
-
-const decodeVerification = jsonDecoder(Verification, { unknown: "ignore" });
 
 export const operatorVerify: Command = {
   name: "operator verify",
@@ -28,7 +26,7 @@ Usage: rollcall operator verify [options]
     using progress = new Progress(context, "Comparing the servers");
     const { Tables, Servers } = await prefixErrors(
       "Error verifying the servers",
-      api.fetch("PUT", "/v1/operator/verify").then(decodeVerification),
+      api.call("PUT /v1/operator/verify"),
     );
     const tables = (Tables ?? [])
       .filter(({ Records }) => Records > 0)

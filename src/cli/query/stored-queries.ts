@@ -1,13 +1,11 @@
 /** Finds and runs prepared queries through the HTTP API. */
 import type { PreparedQueryExecuteResponse } from "@rollcall/client";
-import type { Query } from "../../encoding/go/index.ts";
-import { foldCase, jsonDecoder, list, parseQueryName, PreparedQuery } from "../../model/index.ts";
-import { unexpectedStatus, type ApiClient, type ApiRequest } from "../api/api-client.ts";
+import type { ApiRequest } from "../../api/index.ts";
+import { foldCase, parseQueryName, type PreparedQuery } from "../../model/index.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 
 type RequestOptions = Pick<ApiRequest, "signal">;
-
-const decodeQueries = jsonDecoder(list(PreparedQuery), { unknown: "ignore" });
 
 /** Returns the command's only argument. */
 export function nameArgument({ args }: CommandContext): string {
@@ -21,17 +19,9 @@ export async function listQueries(
   api: ApiClient,
   options: RequestOptions = {},
 ): Promise<Readonly<{ queries: readonly PreparedQuery[]; isPartial: boolean }>> {
-  const { status, body, headers } = await api.send({
-    method: "GET",
-    path: "/v1/query",
-    ...options,
-  });
-  if (status !== 200) throw unexpectedStatus(status, body);
-
-  return {
-    queries: (decodeQueries(body) ?? []).toSorted((a, b) => (a.Name < b.Name ? -1 : 1)),
-    isPartial: headers.get("x-consul-results-filtered-by-acls") === "true",
-  };
+  const response = await api.request("GET /v1/query", options);
+  const queries = (response.value() ?? []).toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
+  return { queries, isPartial: response.isPartial };
 }
 
 /**
@@ -58,15 +48,12 @@ export async function executeQuery(
   options: RequestOptions = {},
 ): Promise<PreparedQueryExecuteResponse | undefined> {
   const { name, datacenter } = parseQueryName(given) ?? { name: given, datacenter: "" };
-  const path = `/v1/query/${name}/execute`;
-  const query: Query = datacenter === "" ? [] : [["dc", datacenter]];
-
-  const { status, body } = await api.send({ method: "GET", path, query, ...options });
-  if (status === 404) return undefined;
-  if (status !== 200) throw unexpectedStatus(status, body);
+  const request = { path: name, query: { dc: datacenter || undefined }, ...options };
+  const response = await api.request("GET /v1/query/:query/execute", request);
+  if (response.status === 404) return undefined;
 
   // If a datacenter answers after a peer was tried, Consul's servers still report that peer.
-  const result = JSON.parse(body) as PreparedQueryExecuteResponse;
+  const result = response.json();
   return result.Datacenter === "" ? result : { ...result, PeerName: "" };
 }
 

@@ -51,7 +51,7 @@ Usage: rollcall query create NAME [options]
 
     using api = await createApiClient(context);
     const body = encodeQuery(query);
-    const creation = api.fetch("POST", "/v1/query", { body }).catch((error: unknown) => {
+    const creation = api.call("POST /v1/query", { body }).catch((error: unknown) => {
       if (reasonOf(error) !== "query-name-taken") throw error;
       throw new Failure(
         `The ${Name} query already exists. Change it with "rollcall query update".`,
@@ -96,7 +96,7 @@ Usage: rollcall query update NAME [options]
       );
     }
 
-    const update = api.fetch("PUT", `/v1/query/${query.ID}`, { body: encodeQuery(query) });
+    const update = api.call("PUT /v1/query/:query", { path: query.ID, body: encodeQuery(query) });
     await prefixErrors("Error updating the query", update);
     context.stdout(`Updated query: ${name}\n`);
     await warnOfUnusableTargets(context, api, query);
@@ -121,7 +121,10 @@ Usage: rollcall query delete NAME [options]
     const { ID } = await findQuery(api, name);
 
     await confirmTarget(context, api, `This deletes the ${name} query, even if callers use it`);
-    await prefixErrors("Error deleting the query", api.fetch("DELETE", `/v1/query/${ID}`));
+    await prefixErrors(
+      "Error deleting the query",
+      api.call("DELETE /v1/query/:query", { path: ID }),
+    );
     context.stdout(`Deleted query: ${name}\n`);
     return 0;
   },
@@ -166,14 +169,17 @@ async function warnOfUnusableTargets(
 
   try {
     // The agent's own datacenter is first.
-    const all = JSON.parse(await api.fetch("GET", "/v1/catalog/datacenters")) as string[];
+    const all = (await api.call("GET /v1/catalog/datacenters")) ?? [];
     const others = all.filter((name) => name !== (flags.text("datacenter") || all[0]));
     for (const { Datacenter, Peer } of targets) {
       if (Peer === "" && !others.includes(Datacenter)) {
         warn(
           `failover will skip ${Datacenter} because it is not a known remote datacenter (known: ${others.join(", ") || "none"})`,
         );
-      } else if (Peer !== "" && (await api.fetchIfFound(`/v1/peering/${Peer}`)) === undefined) {
+      } else if (
+        Peer !== "" &&
+        (await api.callIfFound("GET /v1/peering/:name", { path: Peer })) === undefined
+      ) {
         warn(`failover will skip ${Peer} because there is no peering with that name`);
       }
     }

@@ -2,18 +2,13 @@
  * The connection with which the `rollcall secure` commands change tokens. It waits while the
  * cluster starts, and finds its settings in the cluster's directory.
  */
+import { Api, type ApiRequest, type ApiResponse } from "../../api/index.ts";
 import { messageOf, reasonOf, RollcallError, type ErrorReason } from "../../errors/index.ts";
-import { jsonDecoder, struct, text, ZERO_POLICY, ZERO_TOKEN } from "../../model/index.ts";
+import { ZERO_POLICY, ZERO_TOKEN, type AclTokenListStub } from "../../model/index.ts";
 import { deadlineSignal, pause, type Disk } from "../../platform/index.ts";
 import { policyKind, type Policy } from "../acl/policy-kind.ts";
 import { tokenKind, type Token } from "../acl/token-kind.ts";
-import {
-  ApiClient,
-  isTlsFailure,
-  unexpectedStatus,
-  type ApiRequest,
-  type ApiResponse,
-} from "../api/api-client.ts";
+import { ApiClient, isTlsFailure } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
 import { clientFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
@@ -38,11 +33,10 @@ const LASTING_REASONS: ReadonlySet<ErrorReason | undefined> = new Set([
   "acls-disabled",
 ]);
 
+const CONSISTENT = { consistent: true };
+
 const isNotFound = ({ reason }: ApiResponse): boolean =>
   reason === "token-unknown" || reason === "acl-record-missing";
-
-const QUERY = struct("Query", { Service: struct("ServiceQuery", { Service: text() }) });
-const decodeExplained = jsonDecoder(struct("Explained", { Query: QUERY }), { unknown: "ignore" });
 
 /** The flags of each command that opens an `AclConnection`. */
 export const connectionFlags: readonly CommandFlag[] = [
@@ -113,6 +107,7 @@ async function requireSameCluster(
 export class AclConnection implements Disposable {
   readonly #context: CommandContext;
   readonly #api: ApiClient;
+  readonly #inTime = new Api((request) => this.#send(request));
   readonly #endMs: number;
   #isWaiting = false;
 
@@ -168,8 +163,11 @@ export class AclConnection implements Disposable {
 
   /** Returns the token with a secret, or undefined if there is none. It needs no permission. */
   async findToken(secret: string): Promise<Token | undefined> {
-    const response = await this.#read("/v1/acl/token/self", { token: secret });
-    return isNotFound(response) ? undefined : tokenKind.decode(bodyOf(response));
+    const response = await this.#inTime.request("GET /v1/acl/token/self", {
+      query: CONSISTENT,
+      token: secret,
+    });
+    return isNotFound(response) ? undefined : response.value();
   }
 
   /**
@@ -177,55 +175,53 @@ export class AclConnection implements Disposable {
    *
    * @param credential the token of the request, by default that of the command
    */
-  async listTokens(
-    credential?: string,
-  ): Promise<NonNullable<ReturnType<typeof tokenKind.decodeList>>> {
-    const authorization = credential === undefined ? {} : { token: credential };
-    return tokenKind.decodeList(bodyOf(await this.#read(tokenKind.listPath, authorization))) ?? [];
+  async listTokens(credential?: string): Promise<readonly AclTokenListStub[]> {
+    return (
+      (await this.#inTime.call("GET /v1/acl/tokens", { query: CONSISTENT, token: credential })) ??
+      []
+    );
   }
 
   /** @param credential the token of the request, by default that of the command */
   async createToken(token: Partial<Token>, credential?: string): Promise<void> {
     const body = tokenKind.encode({ ...ZERO_TOKEN, ...token });
-    const authorization = credential === undefined ? {} : { token: credential };
-    bodyOf(await this.#send({ method: "PUT", path: tokenKind.path, body, ...authorization }));
+    await this.#inTime.call("PUT /v1/acl/token", { body, token: credential });
   }
 
   /** @param credential the token of the request */
   async deleteToken({ AccessorID }: Token, credential: string): Promise<void> {
-    const path = `${tokenKind.path}/${AccessorID}`;
-    bodyOf(await this.#send({ method: "DELETE", path, token: credential }));
+    await this.#inTime.call("DELETE /v1/acl/token/:accessor", {
+      path: AccessorID,
+      token: credential,
+    });
   }
 
   /** Returns the policy with this name, and creates it first if there is none. */
   async findOrCreatePolicy(policy: Partial<Policy> & Pick<Policy, "Name">): Promise<Policy> {
-    const found = await this.#read(`${policyKind.path}/name/${policy.Name}`);
-    // Consul 1.8 answers for a missing policy as it does for a missing token.
-    const isMissing = found.status === 404 || isNotFound(found);
-    if (!isMissing) return policyKind.decode(bodyOf(found));
-    const body = policyKind.encode({ ...ZERO_POLICY, ...policy });
-    const created = await this.#send({ method: "PUT", path: policyKind.path, body });
-    return policyKind.decode(bodyOf(created));
+    const read = { path: policy.Name, query: CONSISTENT };
+    const found = await this.#inTime.callIfFound("GET /v1/acl/policy/name/:name", read);
+    return (
+      found ??
+      (await policyKind.create(this.#inTime, policyKind.encode({ ...ZERO_POLICY, ...policy })))
+    );
   }
 
   /** Replaces the policy that has the same ID, and returns it as stored. */
   async updatePolicy(policy: Policy): Promise<Policy> {
-    const [path, body] = [`${policyKind.path}/${policy.ID}`, policyKind.encode(policy)];
-    return policyKind.decode(bodyOf(await this.#send({ method: "PUT", path, body })));
+    return await policyKind.update(this.#inTime, policy.ID, policyKind.encode(policy));
   }
 
   /** Returns the service that a prepared query looks up, or "" if there is no such query. */
   async findQueryTarget(name: string): Promise<string> {
-    const found = await this.#read(`/v1/query/${name}/explain`);
-    return found.status === 404 ? "" : decodeExplained(bodyOf(found)).Query.Service.Service;
+    const found = await this.#inTime.callIfFound("GET /v1/query/:query/explain", {
+      path: name,
+      query: CONSISTENT,
+    });
+    return found?.Query.Service.Service ?? "";
   }
 
   [Symbol.dispose](): void {
     this.#api[Symbol.dispose]();
-  }
-
-  #read(path: string, options: Pick<ApiRequest, "token"> = {}): Promise<ApiResponse> {
-    return this.#send({ method: "GET", path, query: [["consistent", ""]], ...options });
   }
 
   async #send(request: ApiRequest): Promise<ApiResponse> {
@@ -238,9 +234,4 @@ export class AclConnection implements Disposable {
       throw deadline.signal.aborted ? timeoutError() : error;
     }
   }
-}
-
-function bodyOf({ status, body }: ApiResponse): string {
-  if (status !== 200) throw unexpectedStatus(status, body);
-  return body;
 }

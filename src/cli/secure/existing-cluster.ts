@@ -13,7 +13,6 @@
  * previous one allows. A cluster that already uses TLS gets only the certificates, with which it
  * replaces its authority.
  */
-import { bool, jsonDecoder, list, map, struct, text } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
@@ -41,26 +40,6 @@ interface Server {
 }
 
 const IN_ALL_CERTIFICATES: ReadonlySet<string> = new Set(["localhost", "127.0.0.1"]);
-const VERIFY = { VerifyIncoming: bool(), VerifyOutgoing: bool() };
-
-const decodeSelf = jsonDecoder(
-  struct("Self", {
-    Config: struct("Config", { Datacenter: text(), NodeName: text() }),
-    DebugConfig: struct("DebugConfig", {
-      DNSDomain: text(),
-      ...VERIFY,
-      // Consul has moved the fields here in version 1.12.
-      TLS: struct("TLS", { InternalRPC: struct("InternalRPC", VERIFY) }),
-    }),
-    Stats: struct("Stats", { serf_lan: struct("SerfLan", { encrypted: text() }) }),
-  }),
-  { unknown: "ignore" },
-);
-const decodeMembers = jsonDecoder(
-  list(struct("Member", { Name: text(), Addr: text(), Tags: map(text()) })),
-  { unknown: "ignore" },
-);
-const decodeDatacenters = jsonDecoder(list(text()), { unknown: "ignore" });
 
 /**
  * Reads what the files depend on from the agent of the command line.
@@ -69,16 +48,18 @@ const decodeDatacenters = jsonDecoder(list(text()), { unknown: "ignore" });
  */
 export async function readExistingCluster(context: CommandContext): Promise<ExistingCluster> {
   using api = await createApiClient(context);
-  const read = <T>(path: string, decode: (json: string) => T): Promise<T> =>
-    prefixErrors("Error reading the cluster", api.fetch("GET", path).then(decode));
-  const { Config, DebugConfig, Stats } = await read("/v1/agent/self", decodeSelf);
-  const datacenters = await read("/v1/catalog/datacenters", decodeDatacenters);
+  const errorPrefix = "Error reading the cluster";
+  const { Config, DebugConfig, Stats } = await prefixErrors(
+    errorPrefix,
+    api.call("GET /v1/agent/self"),
+  );
+  const datacenters = await prefixErrors(errorPrefix, api.call("GET /v1/catalog/datacenters"));
   if (datacenters !== null && datacenters.length > 1) {
     throw new Failure(
       `The cluster has several datacenters (${datacenters.join(", ")}), which must share a CA and gossip key. Create the certificates with rollcall tls.`,
     );
   }
-  const members = await read("/v1/agent/members", decodeMembers);
+  const members = await prefixErrors(errorPrefix, api.call("GET /v1/agent/members"));
   const { remote } = await readApiConfig(context);
   const used = "host" in remote && !IN_ALL_CERTIFICATES.has(remote.host) ? [remote.host] : [];
   const addressesOf = (name: string, address: string): Server["addresses"] => [
@@ -88,10 +69,9 @@ export async function readExistingCluster(context: CommandContext): Promise<Exis
   return {
     datacenter: Config.Datacenter,
     domain: DebugConfig.DNSDomain.replace(/\.$/, ""),
-    isGossipEncrypted: Stats.serf_lan.encrypted === "true",
-    usesTls: [DebugConfig, DebugConfig.TLS.InternalRPC].some(
-      ({ VerifyIncoming, VerifyOutgoing }) => VerifyIncoming || VerifyOutgoing,
-    ),
+    isGossipEncrypted: Stats?.["serf_lan"]?.["encrypted"] === "true",
+    usesTls:
+      DebugConfig.TLS.InternalRPC.VerifyIncoming || DebugConfig.TLS.InternalRPC.VerifyOutgoing,
     servers: (members ?? [])
       .filter(({ Tags }) => Tags?.["role"] === "consul")
       .map(({ Name, Addr }) => ({ name: Name, addresses: addressesOf(Name, Addr) }))

@@ -104,9 +104,7 @@ test("writes the steps to encrypt an existing cluster", async () => {
 });
 
 test.each([
-  { VerifyOutgoing: true },
-  { VerifyIncoming: true },
-  // Consul 1.12 and later.
+  { TLS: { InternalRPC: { VerifyIncoming: true } } },
   { TLS: { InternalRPC: { VerifyOutgoing: true } } },
 ])("prints the steps that replace the authority of a cluster with %j", async (tls) => {
   const { exitCode, stdout, disk } = await initExisting("true", ["eu"], tls);
@@ -136,7 +134,7 @@ test("the steps use the directory of the systemd unit, and let its group read th
   expect(directory).toBe("/etc/rollcall.d");
   const results = [
     await initExisting("false"),
-    await initExisting("true", ["eu"], { VerifyOutgoing: true }),
+    await initExisting("true", ["eu"], { TLS: { InternalRPC: { VerifyOutgoing: true } } }),
   ];
   for (const { stdout } of results) {
     expect(stdout).toContain(`chown -R root:${group} ${directory}\n`);

@@ -37,7 +37,7 @@ Usage: rollcall services deregister [options] [FILE...]
       if (serviceId === "") continue;
       await prefixErrors(
         `Error deregistering service ${JSON.stringify(service.Name)}`,
-        api.fetch("PUT", `/v1/agent/service/deregister/${serviceId}`),
+        api.call("PUT /v1/agent/service/deregister/:service", { path: serviceId }),
       );
       stdout(`Deregistered service: ${serviceId}\n`);
     }

@@ -5,7 +5,6 @@
 import { goQuote } from "../../encoding/go/index.ts";
 import {
   CONFIG_ENTRIES,
-  jsonDecoder,
   jsonEncoder,
   list,
   ResolvedExportedService,
@@ -20,7 +19,6 @@ import { formatTable } from "../output/table.ts";
 
 const Kind = "exported-services";
 const ENTRY = CONFIG_ENTRIES[Kind];
-const decodeEntry = jsonDecoder(ENTRY, { unknown: "ignore" });
 const SERVICES = list(ResolvedExportedService);
 
 const CONSUMERS = [
@@ -63,9 +61,9 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     const path = `${Kind}/default`;
     const stored = await prefixErrors(
       `Error reading config entry ${path}`,
-      api.fetchIfFound(`/v1/config/${path}`),
+      api.callIfFound("GET /v1/config/exported-services/:name", { path: "default" }),
     );
-    const entry = stored ? decodeEntry(stored) : { ...zeroValue(ENTRY), Kind, Name: "default" };
+    const entry = stored ?? { ...zeroValue(ENTRY), Kind, Name: "default" };
     const services = entry.Services ?? [];
     const known = services.find((service) => service.Name === Name);
     const added = given.flatMap(({ field, text }) =>
@@ -75,11 +73,11 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     );
     const next = { Name, Namespace: "", Consumers: [...(known?.Consumers ?? []), ...added] };
     const Services = known ? services.with(services.indexOf(known), next) : [...services, next];
-    const request = api.fetch("PUT", "/v1/config", {
-      query: [["cas", String(entry.ModifyIndex)]],
+    const request = api.call("PUT /v1/config", {
+      query: { cas: entry.ModifyIndex },
       body: jsonEncoder(ENTRY)({ ...entry, Services }),
     });
-    if ((await prefixErrors("Error writing config entry", request)).trim() !== "true") {
+    if (!(await prefixErrors("Error writing config entry", request))) {
       throw new Failure("Config entry was changed during update. Please try again");
     }
     const to = given.map(({ noun, text }) => `to ${noun} ${goQuote(text)}`).join(" and ");
@@ -100,7 +98,7 @@ Usage: rollcall services exported-services [options]
     using api = await createApiClient(context);
     const services = await prefixErrors(
       "Error reading exported services",
-      api.fetch("GET", "/v1/exported-services").then(jsonDecoder(SERVICES, { unknown: "ignore" })),
+      api.call("GET /v1/exported-services"),
     );
     const rows = (services ?? []).map(({ Service, Consumers }) => [
       Service,

@@ -9,7 +9,6 @@ import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 
 const Kind = "service-defaults";
-type Entry = Readonly<{ Meta?: Record<string, string>; ModifyIndex?: number }>;
 /** The fields that an entry without settings has. */
 const IDENTITY = /^(Kind|Name|Hash|CreateIndex|ModifyIndex)$/;
 
@@ -45,8 +44,7 @@ Usage: rollcall services fail-open [options] SERVICE
     // Use the primary datacenter, because it compares the index of a check-and-set write, and the
     // replicated entries in other datacenters have other indexes.
     const self = flags.text("datacenter") === "" ? await readSelfIfAllowed(api) : undefined;
-    const { Config } = JSON.parse(self ?? "{}") as { Config?: { PrimaryDatacenter?: string } };
-    const writing = write(api, { name, dc: Config?.PrimaryDatacenter ?? "" }, isOn);
+    const writing = write(api, { name, dc: self?.Config.PrimaryDatacenter ?? "" }, isOn);
     if (!(await prefixErrors(`Error changing ${Kind}/${name}`, writing))) {
       throw new Failure(
         `${Kind}/${name} changed in the meantime. Try again. In a secondary datacenter, specify the primary with -datacenter.`,
@@ -70,29 +68,30 @@ async function write(
   { name, dc }: Readonly<Record<"name" | "dc", string>>,
   isOn: boolean,
 ): Promise<boolean> {
-  const path = `/v1/config/${Kind}/${name}`;
-  const inPrimary = dc === "" ? [] : [["dc", dc] as const];
-  const stored = JSON.parse((await api.fetchIfFound(path, inPrimary)) ?? "{}") as Entry;
-  const { [FAIL_OPEN]: old, ...others } = stored.Meta ?? {};
+  const inPrimary = { dc: dc || undefined };
+  const read = { path: name, query: inPrimary };
+  const response = await api.request("GET /v1/config/service-defaults/:name", read);
+  const stored = response.status === 404 ? undefined : response.json();
+  const { [FAIL_OPEN]: old, ...others } = stored?.Meta ?? {};
   if (old === (isOn ? "true" : undefined)) return true;
   const Meta = isOn ? { ...others, [FAIL_OPEN]: "true" } : others;
   const entry = { Kind, Name: name, ...stored, Meta };
-  const query = [...inPrimary, ["cas", String(stored.ModifyIndex ?? 0)] as const];
+  const query = { ...inPrimary, cas: stored?.ModifyIndex ?? 0 };
   const isEmpty = Object.entries(entry).every(
     ([field, value]) => IDENTITY.test(field) || ["{}", '""'].includes(JSON.stringify(value)),
   );
-  const response = await (isEmpty
-    ? api.fetch("DELETE", path, { query })
-    : api.fetch("PUT", "/v1/config", { query, body: JSON.stringify(entry) }));
-  return response.trim() !== "false";
+  const result = await (isEmpty
+    ? api.call("DELETE /v1/config/:kindAndName", { path: `${Kind}/${name}`, query })
+    : api.call("PUT /v1/config", { query, body: JSON.stringify(entry) }));
+  return result !== false;
 }
 
 async function effectOf(api: ApiClient, name: string): Promise<string> {
-  const query = [["explain", "dns"]] as const;
-  const body = await api.fetch("GET", `/v1/health/service/${name}`, { query });
-  const { Instances, FailOpen } = JSON.parse(body) as { Instances?: unknown[]; FailOpen?: true };
-  if (Instances === undefined) return "This agent runs Consul, whose DNS ignores it.";
+  const response = await api.request("GET /v1/health/service/:service?explain=dns", { path: name });
+  // Consul ignores the parameter, and responds with the list of instances.
+  if (response.text().startsWith("[")) return "This agent runs Consul, whose DNS ignores it.";
+  const { Instances, FailOpen } = response.value();
   if (FailOpen) return "No instance is healthy, so DNS now returns the failing ones.";
-  if (Instances.length > 0) return "It has no effect while an instance is healthy.";
+  if (Instances?.length) return "It has no effect while an instance is healthy.";
   return "DNS isn't returning any instances yet: check the name, maintenance mode, and the permissions of your token and the DNS token.";
 }

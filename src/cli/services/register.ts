@@ -66,7 +66,7 @@ Usage: rollcall services register [options] [FILE...]
     for (const service of services) {
       await prefixErrors(
         `Error registering service ${JSON.stringify(service.Name)}`,
-        api.fetch("PUT", "/v1/agent/service/register", { body: encodeRegistration(service) }),
+        api.call("PUT /v1/agent/service/register", { body: encodeRegistration(service) }),
       );
       stdout(`Registered service: ${service.Name}\n`);
     }

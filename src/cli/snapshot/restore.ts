@@ -23,7 +23,7 @@ Usage: rollcall snapshot restore [options] FILE
     using api = await createApiClient(context);
     using progress = new Progress(context, "Connecting to the agent");
     const body = progress.track("Restoring the snapshot", slicesOfFile(file), file.sizeBytes);
-    const restoring = api.fetch("PUT", "/v1/snapshot", { body });
+    const restoring = api.call("PUT /v1/snapshot", { body });
     await prefixErrors("Error restoring snapshot", restoring);
     progress.print("Restored snapshot\n");
     return 0;

@@ -1,12 +1,7 @@
 /** `rollcall snapshot save`: saves the state of the servers to a file. */
-import { bool, jsonDecoder, list, struct, text } from "../../model/index.ts";
+import { requestOf } from "../../api/index.ts";
 import { replaceWithSlices } from "../../platform/index.ts";
-import {
-  createApiClient,
-  readAgentSelf,
-  unexpectedStatus,
-  type ApiClient,
-} from "../api/api-client.ts";
+import { createApiClient, readAgentSelf, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, prefixStreamErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -42,7 +37,7 @@ Usage: rollcall snapshot save [options] FILE
     using api = await createApiClient(context);
     const file = insertBeforeExtension(given, await namePartsOf(api, parts));
     using progress = new Progress(context, "Waiting for the snapshot");
-    const saving = api.stream({ method: "GET", path: "/v1/snapshot" });
+    const saving = api.stream(requestOf("GET /v1/snapshot"));
     const archive = prefixStreamErrors(SAVE_ERROR, await prefixErrors(SAVE_ERROR, saving));
     let index = 0;
     const slices = progress.track("Saving the snapshot", archive);
@@ -56,28 +51,19 @@ Usage: rollcall snapshot save [options] FILE
   },
 };
 
-const Health = struct("OperatorHealthReply", {
-  Servers: list(struct("ServerHealth", { Version: text(), Leader: bool() })),
-});
-const decodeHealth = jsonDecoder(Health, { unknown: "ignore" });
-
 /** Returns the values of the parts in Consul's order. Ignores unknown parts, as Consul does. */
 async function namePartsOf(api: ApiClient, parts: readonly string[]): Promise<readonly string[]> {
   const values: string[] = [];
   if (parts.includes("version")) {
-    const sending = api.send({ method: "GET", path: "/v1/operator/autopilot/health" });
-    const request = sending.then(({ status, body }) => {
-      // Status 429 only means that a server is unhealthy: the body is complete.
-      if (status !== 200 && status !== 429) throw unexpectedStatus(status, body);
-      return decodeHealth(body);
-    });
+    // Status 429 only means that a server is unhealthy: the body is complete.
+    const request = api.request("GET /v1/operator/autopilot/health").then((one) => one.value(429));
     const { Servers } = await prefixErrors(
       "Error fetching version of Consul agent Leader",
       request,
     );
     values.push(Servers?.find(({ Leader }) => Leader)?.Version ?? "");
   }
-  if (parts.includes("dc")) values.push((await readAgentSelf(api)).datacenter);
+  if (parts.includes("dc")) values.push((await readAgentSelf(api)).Datacenter);
   return values;
 }
 

@@ -189,9 +189,8 @@ export class EnvoyAdmin implements Disposable {
   }
 
   async #get<T extends TSchema>(path: string, schema: T, query: Query = []): Promise<Static<T>> {
-    return jsonDecoder(schema, { unknown: "ignore" })(
-      await this.#client.fetch("GET", path, { query }),
-    );
+    const response = await this.#client.send({ method: "GET", path, query });
+    return jsonDecoder(schema, { unknown: "ignore" })(response.text());
   }
 }
 

@@ -1,12 +1,10 @@
 /** `rollcall troubleshoot SOURCE DESTINATION`: tells why one service cannot reach another. */
-import { jsonDecoder, Troubleshooting, type TroubleshootingStep } from "../../model/index.ts";
+import type { TroubleshootingStep } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { formatCommandUsage } from "../base/command-usage.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-
-const decode = jsonDecoder(Troubleshooting, { unknown: "ignore" });
 
 /** The exit code for each result. The code 1 is left for errors. */
 const EXIT_CODES = { passed: 0, failed: 2, partial: 2, unknown: 3 } as const;
@@ -51,13 +49,9 @@ Subcommands:
       return 1;
     }
     using api = await createApiClient(context);
-    const query = Object.entries({ source, destination, peer: flags.text("peer") });
-    const { Status, Summary, Steps } = decode(
-      await prefixErrors(
-        "Failed to trace the request",
-        api.fetch("GET", "/v1/connect/troubleshoot", { query }),
-      ),
-    );
+    const query = { source, destination, peer: flags.text("peer") };
+    const request = api.call("GET /v1/connect/troubleshoot", { query });
+    const { Status, Summary, Steps } = await prefixErrors("Failed to trace the request", request);
     const lines = [`${Summary}.`, "", ...(Steps ?? []).flatMap(linesOf)];
     // The output of a check must not control the terminal.
     stdout(lines.map((line) => `${line.replace(/\p{Cc}/gu, " ").trimEnd()}\n`).join(""));

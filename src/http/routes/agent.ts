@@ -6,17 +6,24 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool } from "../../encoding/go/index.ts";
 import {
   any,
+  bool,
   BUILD_DATE,
   CONSUL_VERSION,
+  described,
   filterIndirectTag,
   filterSyncErrorTag,
   INDIRECT_TAG,
-  SYNC_ERROR_TAG,
   int,
   list,
   map,
+  meaningOf,
+  NodeCoordinate,
+  omitEmpty,
+  pointer,
   struct,
+  SYNC_ERROR_TAG,
   text,
+  type TSchema,
 } from "../../model/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import { parseLogLevel } from "../../platform/index.ts";
@@ -95,7 +102,71 @@ const Version = struct("VersionInfo", {
   }),
 });
 const versionBody = jsonBody(Version);
-const SELF = map(any());
+const SelfConfig = struct("AgentSelfConfig", {
+  Datacenter: text({ description: "The agent's datacenter." }),
+  NodeName: text({ description: "The name of the agent's node." }),
+  NodeID: text({ description: "The ID of the agent's node." }),
+  Revision: text(meaningOf(Version.properties.SHA)),
+  Server: bool({ description: "True for a server, and false for a client agent." }),
+  Version: text(meaningOf(Version.properties.HumanVersion)),
+  PrimaryDatacenter: text({ description: "The datacenter that owns ACLs and config entries." }),
+  BuildDate: text(meaningOf(Version.properties.BuildDate)),
+  BindAddr: text({ description: "The `bind_addr` setting." }),
+  RollcallVersion: text({ description: "The Rollcall version. A Consul agent omits it." }),
+});
+const AclSettings = struct("AgentACLSettings", {
+  ACLDefaultPolicy: text({ description: "What applies if no rule matches: `allow` or `deny`." }),
+});
+const RpcTls = struct("AgentRPCTLSSettings", {
+  VerifyIncoming: bool({ description: "Whether callers need a certificate." }),
+  VerifyOutgoing: bool({ description: "Whether the agent connects with TLS." }),
+});
+/** Marks a record that has more fields than its schema lists. */
+const open = <T extends TSchema>(record: T): T => ({ ...record, additionalProperties: true });
+/** The settings that the commands read. The response has all others too. */
+const DebugConfig = struct("AgentDebugConfig", {
+  ACLsEnabled: bool({ description: "The `acl.enabled` setting." }),
+  ACLResolverSettings: described("The settings for resolving tokens.", open(AclSettings)),
+  DNSPort: int({ description: "The `ports.dns` setting." }),
+  DNSDomain: text({ description: "The `domain` setting." }),
+  GRPCAddrs: list(text(), { description: "The addresses of the gRPC port without TLS." }),
+  GRPCTLSAddrs: list(text(), { description: "The addresses of the gRPC port with TLS." }),
+  Logging: described(
+    "The log settings.",
+    open(
+      struct("AgentLogSettings", {
+        LogFilePath: text({
+          description: "The `log_file` setting, or empty if the agent writes no file.",
+        }),
+      }),
+    ),
+  ),
+  TLS: described(
+    "The TLS settings of each protocol.",
+    open(
+      struct("AgentTLSSettings", {
+        InternalRPC: described("The settings for port 8300.", open(RpcTls)),
+      }),
+    ),
+  ),
+});
+const Self = struct("AgentSelf", {
+  Config: described("The agent's identity.", SelfConfig),
+  DebugConfig: described(
+    "All settings in effect, without secrets. Its fields can change in any release.",
+    open(DebugConfig),
+  ),
+  Coord: described(
+    "The network coordinate, or null if coordinates are disabled.",
+    pointer(NodeCoordinate.properties.Coord),
+  ),
+  Member: described("The agent's record in the LAN gossip pool.", Member),
+  Stats: map(map(text()), { description: "The statistics that `rollcall info` prints." }),
+  Meta: map(text(), { description: "The node's metadata." }),
+  xDS: omitEmpty(
+    map(any(), { description: "The gRPC ports and the supported Envoy versions, if enabled." }),
+  ),
+});
 const membersBody = jsonBody(MEMBERS);
 
 /** Responds with the agent's description of itself, whose fields are in Consul's order. */
@@ -256,7 +327,7 @@ export const agentRoutes = [
       permission: ownNode("agent", "read"),
       query: TOKEN_PARAMETERS,
       responses: {
-        200: { description: "Config, DebugConfig, Coord, Member, Stats", schema: SELF },
+        200: { description: "The agent's description of itself", schema: Self },
       },
       handle: getSelf,
     },

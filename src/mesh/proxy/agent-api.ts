@@ -1,32 +1,15 @@
 /** Requests of the proxy to its agent. `src/cli/connect/` implements them with the HTTP API. */
-import type { SendGet } from "../../forward/index.ts";
-
-/** Path and query of a GET request. */
-export interface GetRequest {
-  readonly path: string;
-  readonly query?: readonly (readonly [name: string, value: string])[];
-  /** Whether requests block on the hash of the last response instead of its index. */
-  readonly usesHash?: boolean;
-}
+import type { Api, Endpoint, RequestArguments, ValueOf } from "../../api/index.ts";
 
 export interface AgentApi {
-  /** Sends a GET request to the agent and returns the response, whatever its status. */
-  readonly send: SendGet;
+  readonly client: Api;
   /**
-   * Yields the body of the response, then each changed one. Retries after failures. Ends when
-   * `signal` aborts.
+   * Yields the response, then each changed one, and nothing while the record is missing. Retries
+   * after failures. Ends when `signal` aborts.
    */
-  follow(request: GetRequest, signal: AbortSignal): AsyncIterable<string>;
-  /**
-   * Sends a GET request to the agent and returns the body of the response.
-   *
-   * @throws {RollcallError} if there is no response with status 200
-   */
-  get(request: GetRequest, signal: AbortSignal): Promise<string>;
-  /**
-   * Sends a POST request to the agent and returns the body of the response.
-   *
-   * @throws {RollcallError} if there is no response with status 200
-   */
-  post(path: string, body: string, signal: AbortSignal): Promise<string>;
+  follow<E extends Endpoint>(
+    signal: AbortSignal,
+    endpoint: E,
+    ...options: RequestArguments<NoInfer<E>>
+  ): AsyncIterable<ValueOf<E>>;
 }

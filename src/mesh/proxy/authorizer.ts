@@ -2,7 +2,6 @@
  * Decides which services may connect, by the intentions of the datacenter. An intention that
  * changes to deny also closes open connections; with Consul's proxy they stay open.
  */
-import { bool, jsonDecoder, struct, text } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { deadlineSignal, every, type Clock, type Logger } from "../../platform/index.ts";
 import type { AgentApi } from "./agent-api.ts";
@@ -28,11 +27,6 @@ const REPEAT_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** The maximum number of callers whose decision is cached. Each has a valid certificate. */
 const CALLERS_MAX = 10_000;
-
-const decodeAnswer = jsonDecoder(
-  struct("connectAuthorizeResp", { Authorized: bool(), Reason: text() }),
-  { unknown: "ignore" },
-);
 
 interface Caller {
   decision: Promise<Decision>;
@@ -102,20 +96,19 @@ export class Authorizer implements Disposable {
       timeoutError: () => new Error("the agent did not respond in time"),
     });
     const body = JSON.stringify({ Target: service, ClientCertURI: uri, ClientCertSerial: "" });
-    const answer = await api.post("/v1/agent/connect/authorize", body, deadline.signal);
-    const { Authorized: isAllowed, Reason: reason } = decodeAnswer(answer);
-    return { isAllowed, reason };
+    const answer = await api.client.call("POST /v1/agent/connect/authorize", {
+      body,
+      signal: deadline.signal,
+    });
+    return { isAllowed: answer.Authorized, reason: answer.Reason };
   }
 
   async #followIntentions(): Promise<void> {
     const { api, service, logger } = this.#options;
-    const query = [
-      ["by", "destination"],
-      ["name", service],
-    ] as const;
+    const query = { by: "destination", name: service };
     const { signal } = this.#stopped;
     try {
-      const changes = api.follow({ path: "/v1/connect/intentions/match", query }, signal);
+      const changes = api.follow(signal, "GET /v1/connect/intentions/match", { query });
       for await (const _change of changes) await this.#decideAgain();
     } catch (error) {
       if (signal.aborted) return;

@@ -2,21 +2,9 @@
  * The certificate of the proxied service, and the authorities that sign those of all services.
  * Follows their renewal.
  */
-import { jsonDecoder, list, struct, text } from "../../model/index.ts";
+import type { CaRoots, IssuedCertificate } from "../../model/index.ts";
 import type { Logger, TlsContext } from "../../platform/index.ts";
 import type { AgentApi } from "./agent-api.ts";
-
-const decodeLeaf = jsonDecoder(
-  struct("IssuedCert", { CertPEM: text(), PrivateKeyPEM: text(), ServiceURI: text() }),
-  { unknown: "ignore" },
-);
-const decodeRoots = jsonDecoder(
-  struct("CARoots", {
-    TrustDomain: text(),
-    Roots: list(struct("CARoot", { RootCert: text(), IntermediateCerts: list(text()) })),
-  }),
-  { unknown: "ignore" },
-);
 
 export interface Identity {
   readonly trustDomain: string;
@@ -30,18 +18,15 @@ export async function* followIdentity(
   { service, logger }: { readonly service: string; readonly logger: Logger },
   signal: AbortSignal,
 ): AsyncGenerator<Identity> {
-  let leaf: ReturnType<typeof decodeLeaf> | undefined;
-  let roots: ReturnType<typeof decodeRoots> | undefined;
+  let leaf: IssuedCertificate | undefined;
+  let roots: CaRoots | undefined;
   const changes = mergeChanges(
     [
-      {
-        source: api.follow({ path: `/v1/agent/connect/ca/leaf/${service}` }, signal),
-        receive: (body) => void (leaf = decodeLeaf(body)),
-      },
-      {
-        source: api.follow({ path: "/v1/agent/connect/ca/roots" }, signal),
-        receive: (body) => void (roots = decodeRoots(body)),
-      },
+      tap(
+        api.follow(signal, "GET /v1/agent/connect/ca/leaf/:service", { path: service }),
+        (one) => (leaf = one),
+      ),
+      tap(api.follow(signal, "GET /v1/agent/connect/ca/roots"), (one) => (roots = one)),
     ],
     signal,
   );
@@ -56,14 +41,14 @@ export async function* followIdentity(
   }
 }
 
-interface Source {
-  readonly source: AsyncIterable<string>;
-  readonly receive: (body: string) => void;
+/** Passes each value of a source to its receiver, and then yields. */
+async function* tap<T>(source: AsyncIterable<T>, receive: (value: T) => unknown): AsyncGenerator {
+  for await (const value of source) yield receive(value);
 }
 
-/** Passes each change to its receiver, and yields once after one or several have arrived. */
+/** Yields once after one or several changes have arrived. */
 async function* mergeChanges(
-  sources: readonly Source[],
+  sources: readonly AsyncIterable<unknown>[],
   signal: AbortSignal,
 ): AsyncGenerator<undefined> {
   let wake = (): void => {};
@@ -74,12 +59,9 @@ async function* mergeChanges(
     wake();
   };
   signal.addEventListener("abort", changed);
-  for (const { source, receive } of sources) {
+  for (const source of sources) {
     void (async () => {
-      for await (const body of source) {
-        receive(body);
-        changed();
-      }
+      for await (const _change of source) changed();
     })().catch((error: unknown) => {
       failure = error;
       changed();

@@ -156,7 +156,7 @@ class Listeners implements AsyncDisposable {
       settings,
       traffic: traffic.of(settings.name),
       slots: this.#slots,
-      get: api.send,
+      api: api.client,
       meshTls: (instance) => this.#tlsFor(instance),
     });
     upstream.start();

@@ -2,16 +2,9 @@
  * The settings of a proxy, which its registration with the agent contains (Consul docs: "Built-In
  * Proxy Options").
  */
+import type { ValueOf } from "../../api/index.ts";
 import { UPSTREAM_CONNECT_TIMEOUT_MS, type UpstreamSettings } from "../../forward/index.ts";
-import {
-  ConnectProxyConfig,
-  int,
-  jsonDecoder,
-  struct,
-  text,
-  unsupportedFieldOf,
-  type Static,
-} from "../../model/index.ts";
+import { unsupportedFieldOf } from "../../model/index.ts";
 import type { IpAddress } from "../../platform/index.ts";
 
 export interface ProxySettings {
@@ -38,18 +31,7 @@ export const DEFAULT_TIMEOUTS = {
   handshakeMs: 10_000,
 } as const;
 
-const Registration = struct("AgentService", {
-  Kind: text(),
-  ID: text(),
-  Service: text(),
-  Address: text(),
-  Port: int(),
-  Proxy: ConnectProxyConfig,
-});
-export type Registration = Static<typeof Registration>;
-
-/** Decodes the answer to `GET /v1/agent/service/:id`. */
-export const decodeRegistration = jsonDecoder(Registration, { unknown: "ignore" });
+type Registration = ValueOf<"GET /v1/agent/service/:service">;
 
 /**
  * Extracts the settings of the proxy from its service registration.
@@ -57,7 +39,7 @@ export const decodeRegistration = jsonDecoder(Registration, { unknown: "ignore" 
  * @throws {Error} if the service is not a proxy, or has an unsupported setting
  */
 export function settingsOf({ Kind, Port, Proxy }: Registration): ProxySettings {
-  if (Kind !== "connect-proxy") throw new Error("service is not a Connect proxy");
+  if (Kind !== "connect-proxy" || Proxy === null) throw new Error("service is not a Connect proxy");
   const field = unsupportedFieldOf(Proxy);
   if (field !== undefined) {
     throw new Error(`${field} is not supported: remove it from the registration`);

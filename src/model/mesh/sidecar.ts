@@ -85,7 +85,12 @@ export function defaultSidecarChecks(
  * Returns a setting of later Consul versions that registrations keep. A proxy without it would
  * reach another service, or skip a filter.
  */
-export function unsupportedFieldOf(proxy: ConnectProxyConfig): string | undefined {
+export function unsupportedFieldOf(proxy: {
+  readonly EnvoyExtensions: ConnectProxyConfig["EnvoyExtensions"];
+  readonly Upstreams:
+    | readonly Record<`Destination${"Port" | "Partition" | "Namespace"}`, string>[]
+    | null;
+}): string | undefined {
   const extension = proxy.EnvoyExtensions?.find(({ Name }) => !isBuiltExtension(Name));
   if (extension !== undefined) return `EnvoyExtensions ${extension.Name}`;
   const isOther = (name: string): boolean => name !== "" && name !== "default";

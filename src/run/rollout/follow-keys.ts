@@ -1,5 +1,5 @@
 /** Follows the keys under an instance's prefixes, and turns them into settings. */
-import type { Query } from "../../encoding/go/index.ts";
+import type { DirEntry } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { backoffMs, followQuery } from "../../platform/index.ts";
 import { isSettingName, revisionOf, settingsOf, type Folder } from "../../status/index.ts";
@@ -25,9 +25,8 @@ const READ_GAP_MS = 200;
 const RETRY_MAX_MS = 4000;
 const URGENT_RETRY_MAX_MS = 1000;
 
-type Entry = Readonly<{ Key: string; Value: string | null; ModifyIndex: number }>;
 /** The entries under a prefix, or why the instance can't have them. */
-type Content = Folder<Entry> | string;
+type Content = Folder<DirEntry> | string;
 
 interface Follower {
   readonly api: AgentApi;
@@ -47,7 +46,8 @@ export function followKeys(follower: Follower, options: RunOptions): void {
     if (contents.includes(undefined)) return;
 
     const keys =
-      contents.find((one) => typeof one === "string") ?? keysOf(contents as Folder<Entry>[], app);
+      contents.find((one) => typeof one === "string") ??
+      keysOf(contents as Folder<DirEntry>[], app);
     if (typeof keys === "string") {
       warning.raise(`ignoring the keys: ${keys}`);
       return follower.onInput({ kind: "unreadable-keys", reason: keys });
@@ -82,9 +82,8 @@ function followPrefix(
         maxMs: isUrgent ? URGENT_RETRY_MAX_MS : RETRY_MAX_MS,
       }),
     read: async (index) => {
-      const query: Query = isStale ? [["stale", ""]] : [];
       const timeoutMs = isUrgent && !isStale ? LEADER_WAIT_MS : MARGIN_MS;
-      const result = await readPrefix(api, prefix, { query, index, timeoutMs, signal });
+      const result = await readPrefix(api, prefix, { stale: isStale, index, timeoutMs, signal });
       const nextIndex = isStale ? 0 : result.index;
       isUrgent = false;
       isStale = false;
@@ -109,47 +108,53 @@ function followPrefix(
 async function readPrefix(
   api: AgentApi,
   prefix: string,
-  read: { query: Query; index: number; timeoutMs: number; signal: AbortSignal },
+  read: { stale: boolean; index: number; timeoutMs: number; signal: AbortSignal },
 ): Promise<{ index: number; content: Content }> {
   const needs = `key:read on all keys under ${prefix}`;
-  const call = { ...read, method: "GET", path: `/v1/kv/${prefix}`, needs } as const;
-  const blocking = read.index === 0 ? {} : { index: String(read.index), wait: `${WAIT_MS}ms` };
-  const response = await api.call({
-    ...call,
-    query: [["recurse", ""], ...read.query, ...Object.entries<string>(blocking)],
-    timeoutMs: read.timeoutMs + (read.index === 0 ? 0 : WAIT_MS),
-    bodyMaxBytes: RESPONSE_MAX_BYTES,
-  });
+  const { stale, timeoutMs, signal } = read;
+  const blocking = read.index === 0 ? {} : { index: read.index, wait: `${WAIT_MS}ms` };
+  const response = await api
+    .within({ needs, timeoutMs: timeoutMs + (read.index === 0 ? 0 : WAIT_MS), signal })
+    .request("GET /v1/kv/:key", {
+      path: prefix,
+      query: { recurse: true, stale, ...blocking },
+      bodyMaxBytes: RESPONSE_MAX_BYTES,
+    });
 
-  const { status, headers, isTooLarge } = response;
-  const index = Number(headers.get("x-consul-index") ?? 1);
-  if (isTooLarge) return { index, content: TOO_LARGE };
-  if (headers.get("x-consul-results-filtered-by-acls") === "true") throw lacksPermission(needs);
+  const index = Number(response.index) || 1;
+  if (response.isTooLarge) return { index, content: TOO_LARGE };
+  if (response.isPartial) throw lacksPermission(needs);
+  if (response.status === 200)
+    return { index, content: { prefix, entries: parseResponse(response) ?? [] } };
 
   // An agent doesn't always report hidden keys, but it always refuses to read a single one.
-  if (status === 404) await api.call(call);
-  const entries = status === 404 ? [] : (parseResponse(response) as readonly Entry[]);
-  return { index, content: { prefix, entries } };
+  const single = { path: prefix, query: { stale } };
+  await api.within({ needs, timeoutMs, signal }).request("GET /v1/kv/:key", single);
+  return { index, content: { prefix, entries: [] } };
 }
 
 /** Returns the settings of all prefixes together, or a problem if they are too large. */
-function keysOf(folders: readonly Folder<Entry>[], app: App): Keys | string {
+function keysOf(folders: readonly Folder<DirEntry>[], app: App): Keys | string {
   const all = folders.flatMap(({ prefix, entries }) =>
     entries
-      .filter(({ Key, Value }) => !Key.endsWith("/") || (Value ?? "") !== "")
-      .map(({ Key, Value }) => ({ key: Key, name: Key.slice(prefix.length), text: Value ?? "" }))
+      .filter(({ Key, Value }) => !Key.endsWith("/") || (Value?.length ?? 0) > 0)
+      .map(({ Key, Value }) => ({
+        key: Key,
+        name: Key.slice(prefix.length),
+        value: Value ?? new Uint8Array(),
+      }))
       .filter(({ name }) => isSettingName(name)),
   );
-  const sizes = all.map(({ name, text }) => name.length + Buffer.byteLength(text, "base64"));
+  const sizes = all.map(({ name, value }) => name.length + value.length);
   if (sizes.reduce((sum, size) => sum + size, 0) > KEYS_MAX_BYTES) return TOO_LARGE;
 
   const winners = new Map(all.map(({ name, key }) => [name, key]));
   const notes: string[] = [];
   const pairs: [string, Uint8Array][] = [];
-  for (const { key, name, text } of all) {
+  for (const { key, name, value } of all) {
     const winner = winners.get(name);
     const reason = winner === key ? app.whyIgnored(name) : `${winner} overrides it`;
-    if (reason === undefined) pairs.push([name, Buffer.from(text, "base64")]);
+    if (reason === undefined) pairs.push([name, value]);
     else notes.push(`${key} doesn't reach the app, because ${reason}`);
   }
 

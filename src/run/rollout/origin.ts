@@ -2,7 +2,7 @@
  * Tells whether saved settings belong to the agent's cluster. A state file that was copied with its
  * machine would otherwise give a production app the settings of staging.
  */
-import { parseResponse, type AgentApi } from "../agent-api.ts";
+import type { AgentApi } from "../agent-api.ts";
 import type { RunOptions } from "../run-options.ts";
 
 /** The agent answers from its memory, and the keys wait for that answer. */
@@ -17,8 +17,6 @@ export interface Origin {
   readonly hostname: string;
 }
 
-type Member = Readonly<{ Status?: number; Tags?: Readonly<Record<string, string>> }>;
-
 /** Returns the present origin, or undefined if the agent can't tell how it relates to `saved`. */
 export async function readOrigin(
   api: AgentApi,
@@ -26,24 +24,17 @@ export async function readOrigin(
   { platform, signal }: RunOptions,
 ): Promise<Origin | undefined> {
   const members = await api
-    .call({
-      method: "GET",
-      path: "/v1/agent/members",
-      query: [["filter", 'Tags.role == "consul"']],
-      needs: "node:read on all nodes",
-      timeoutMs: READ_TIMEOUT_MS,
-      signal,
-    })
-    .then(parseResponse)
-    .catch(() => undefined);
-  if (!Array.isArray(members)) return undefined;
+    .within({ needs: "node:read on all nodes", timeoutMs: READ_TIMEOUT_MS, signal })
+    .call("GET /v1/agent/members", { query: { filter: 'Tags.role == "consul"' } })
+    .catch(() => null);
+  if (members === null) return undefined;
 
   const { hostname } = platform.host;
-  const origins = (members as readonly Member[])
+  const origins = members
     .filter(({ Status, Tags }) => Status === ALIVE && Tags?.["role"] === "consul")
-    .map(({ Tags = {} }) => ({
-      datacenter: Tags["dc"] ?? "",
-      clusterId: Tags["cluster"] ?? "",
+    .map(({ Tags }) => ({
+      datacenter: Tags?.["dc"] ?? "",
+      clusterId: Tags?.["cluster"] ?? "",
       hostname,
     }));
 

@@ -1,5 +1,5 @@
 /** Reads what the instances of a service have published. */
-import type { CheckServiceNode, HealthCheck } from "@rollcall/client";
+import type { CheckServiceNode, HealthCheck } from "../../model/index.ts";
 import { runMetadataOf } from "../../status/index.ts";
 import { parseResponse, type AgentApi } from "../agent-api.ts";
 import type { CatalogView, Peer } from "./rules.ts";
@@ -22,24 +22,21 @@ export async function readCatalog(
   own: Readonly<{ service: string; id: string; node: string }>,
   signal: AbortSignal,
 ): Promise<CatalogView> {
-  const response = await api.call({
-    method: "GET",
-    path: `/v1/health/service/${own.service}`,
-    query: [["consistent", ""]],
-    isVisit: true,
-    needs: `service:read on ${own.service}`,
-    timeoutMs: READ_TIMEOUT_MS,
-    signal,
-  });
+  const response = await api
+    .within({ needs: `service:read on ${own.service}`, timeoutMs: READ_TIMEOUT_MS, signal })
+    .request("GET /v1/health/service/:service", {
+      path: own.service,
+      query: { consistent: true },
+      isVisit: true,
+    });
 
-  const records = parseResponse(response) as readonly CheckServiceNode[];
+  const records = parseResponse(response) ?? [];
   const ownRecord = records.find(
     ({ Node, Service }) => Service.ID === own.id && Node.Node === own.node,
   );
   const peers = records.filter((record) => record !== ownRecord).map(peerOf);
   // Instances that can't see each other would all consider themselves alone, and restart together.
-  const isPartial = response.headers.get("x-consul-results-filtered-by-acls") === "true";
-  return { own: isPartial ? undefined : ownRecord && peerOf(ownRecord), peers };
+  return { own: response.isPartial ? undefined : ownRecord && peerOf(ownRecord), peers };
 }
 
 const isMaintenance = ({ CheckID }: HealthCheck): boolean =>

@@ -3,11 +3,12 @@
  * read, so the sync never overwrites a value that the plan did not show. If a transaction is
  * not full, its remaining operations test the unchanged keys.
  */
-import { messageOf, RollcallError } from "../../../errors/index.ts";
+import { ApiError, type QueryOf } from "../../../api/index.ts";
+import { RollcallError } from "../../../errors/index.ts";
 import { TOOL_LIMITS } from "../../../limits/index.ts";
 import type { DirEntry } from "../../../model/index.ts";
 import { deadlineSignal, type Clock } from "../../../platform/index.ts";
-import { unexpectedStatus, type ApiClient, type ApiRequest } from "../../api/api-client.ts";
+import type { ApiClient } from "../../api/api-client.ts";
 import { Failure } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import { readHistory } from "../../history/history.ts";
@@ -127,43 +128,31 @@ async function applyBatch(
     timeoutError: () => new RollcallError("request/aborted"),
   });
   const operations = [...batch.map(operationOf), ...guards];
-  const request = requestOf(batch, operations);
-  // Without a reply, and after a server's error, the servers may still have committed the batch.
-  let kind: Fault["kind"] = "unknown";
-
-  try {
-    const response = await api.send({ ...request, signal: deadline.signal });
-    const { status, body } = response;
-    if (status >= 400 && status < 500) kind = "refused";
-    if (status === 413 && operations.length > 1) kind = "too large";
-
-    if (request.path === TRANSACTION_PATH) {
-      const { failed } = decodeKeyResults(response);
-      return changedFault(operations.filter((_, at) => failed.includes(at)));
-    }
-    if (status !== 200) throw unexpectedStatus(status, body);
-    return changedFault(body.trim() === "true" ? [] : operations);
-  } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
-    return { kind, text: deadline.signal.aborted ? "the agent did not respond" : messageOf(error) };
-  }
-}
-
-const TRANSACTION_PATH = "/v1/txn";
-
-function requestOf(batch: Batch, operations: readonly KeyOperation[]): ApiRequest {
+  const { signal } = deadline;
   // The largest values fit into no transaction, which has them in Base64.
   const large = batch.find((change) => sizeOf(change) > TRANSACTION_MAX_BYTES);
-  if (large?.value !== undefined) {
-    const { ModifyIndex = 0, Flags = 0n } = large.entry ?? {};
-    const query = Object.entries({ cas: String(ModifyIndex), flags: String(Flags) });
-    return { method: "PUT", path: `/v1/kv/${large.key}`, query, body: large.value };
+  let isTooLarge = false;
+
+  try {
+    if (large?.value !== undefined) {
+      const { ModifyIndex: cas = 0, Flags: flags = 0n } = large.entry ?? {};
+      const write = { path: large.key, query: { cas, flags }, body: large.value, signal };
+      const response = await api.request("PUT /v1/kv/:key", write);
+      isTooLarge = response.status === 413;
+      return changedFault(response.value() ? [] : operations);
+    }
+    const body = encodeKeyOperations(operations);
+    const response = await api.request("PUT /v1/txn", { body, signal });
+    isTooLarge = response.status === 413;
+    const { failed } = decodeKeyResults(response);
+    return changedFault(operations.filter((_, at) => failed.includes(at)));
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    const text = signal.aborted ? "the agent did not respond" : error.message;
+    if (isTooLarge && operations.length > 1) return { kind: "too large", text };
+    // Without a reply, and after a server's error, the servers may still have committed the batch.
+    return { kind: error.outcome === "unknown" ? "unknown" : "refused", text };
   }
-  return {
-    method: "PUT",
-    path: TRANSACTION_PATH,
-    body: encodeKeyOperations(operations),
-  };
 }
 
 function changedFault(failed: readonly KeyOperation[]): Fault | undefined {
@@ -202,8 +191,8 @@ function describeFault({ kind, text }: Fault, appliedCount: number, totalCount: 
  * example, Consul has no history.
  */
 export async function findUndoIndex(api: ApiClient, batch: Batch): Promise<number | undefined> {
-  const read = async (filter: Readonly<Record<string, string>>, limit: number) => {
-    const query = Object.entries({ kind: "key", consistent: "", ...filter });
+  const read = async (filter: QueryOf<"GET /v1/history">, limit: number) => {
+    const query = { kind: "key", consistent: true, ...filter };
     return (await readHistory(api, query, { limit })).Changes ?? [];
   };
 
@@ -212,7 +201,7 @@ export async function findUndoIndex(api: ApiClient, batch: Batch): Promise<numbe
     const [latest] = await read({ prefix: batch[0]?.key ?? "" }, 1);
     if (latest === undefined) return undefined;
 
-    const rows = await read({ request: String(latest.Index), values: "" }, Infinity);
+    const rows = await read({ request: latest.Index, values: true }, Infinity);
     const isRecorded = ({ key, entry }: Change): boolean =>
       rows.some(({ Name, Previous }) => Name === key && Previous?.Index === entry?.ModifyIndex);
     return rows.length === batch.length && batch.every(isRecorded) ? latest.Index : undefined;

@@ -6,8 +6,7 @@ import {
   type DirEntry,
 } from "../../../model/index.ts";
 import type { Disk } from "../../../platform/index.ts";
-import { tokenKind } from "../../acl/token-kind.ts";
-import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
+import type { ApiClient } from "../../api/api-client.ts";
 import { prefixErrors, type CommandContext } from "../../base/command.ts";
 import { hasDotSegment, validateFileNames } from "./file-names.ts";
 import {
@@ -63,16 +62,14 @@ export async function exportFiles(context: CommandContext, api: ApiClient): Prom
  * would be missing, so a later `kv sync -prune` with a stronger token would delete these keys.
  */
 async function validateToken(api: ApiClient): Promise<string | undefined> {
-  const request = { method: "GET", path: "/v1/acl/token/self" } as const;
-  const own = await api.send(request);
+  const own = await api.request("GET /v1/acl/token/self");
   // This endpoint finds the anonymous token only by its secret.
-  const { status, body, reason, headers } =
-    own.status === 403 ? await api.send({ ...request, token: "anonymous" }) : own;
-  if (reason === "acls-disabled") return undefined;
-  if (status !== 200) throw unexpectedStatus(status, body);
+  const response =
+    own.status === 403 ? await api.request("GET /v1/acl/token/self", { token: "anonymous" }) : own;
+  if (response.reason === "acls-disabled") return undefined;
 
   // A second policy or a role could deny keys even to a management token.
-  const { AccessorID, Policies, Roles } = tokenKind.decode(body);
+  const { AccessorID, Policies, Roles } = response.value();
   const links = [...(Policies ?? []), ...(Roles ?? [])];
   if (links.length === 1 && links[0]?.ID === GLOBAL_MANAGEMENT_ID) return undefined;
 
@@ -80,9 +77,10 @@ async function validateToken(api: ApiClient): Promise<string | undefined> {
     return "without a token, the agent may silently hide keys, so the export could be incomplete. Pass a token that can read all keys under the prefix";
   }
 
-  // The API of Consul 1.8 has neither this header nor the one that reports hidden keys.
-  if (headers.has("x-consul-query-backend")) return undefined;
-  return "an agent with the Consul 1.8 API does not report hidden keys, so the export could be incomplete. Pass a token with only the global-management policy";
+  // An old client agent can still be a member. It sends neither this header nor the one that
+  // reports hidden keys.
+  if (response.headers.has("x-consul-query-backend")) return undefined;
+  return "this agent is too old to report hidden keys, so the export could be incomplete. Pass a token with only the global-management policy";
 }
 
 /** Accepts a missing directory too, and one that has only entries such as `.git`. */

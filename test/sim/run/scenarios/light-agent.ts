@@ -2,9 +2,10 @@
  * The agent of one instance in a rollout scenario. It serves the requests of a wrapper, runs the
  * probe, and sends the instance to the catalog: one write at a time, late, and never while cut off.
  */
+import { type ApiRequest } from "../../../../src/api/index.ts";
 import { pause, type Clock } from "../../../../src/platform/index.ts";
 import type { SimRandom } from "../../../../src/platform/sim/index.ts";
-import type { AgentRequest, RunOptions } from "../../../../src/run/index.ts";
+import type { RunOptions } from "../../../../src/run/index.ts";
 import type { Check, Entry, LightServers } from "./light-servers.ts";
 
 const NODE_FAILURE_MS = 10_000;
@@ -101,13 +102,14 @@ export class LightAgent {
     }
   }
 
-  async send(request: AgentRequest): Promise<Response> {
-    const [, , area = "", ...rest] = request.path.split("/");
-    if (area === "agent") return this.#serveLocally(rest, request.body ?? "");
+  async send(request: ApiRequest): Promise<Response> {
+    const { path, body, signal = new AbortController().signal } = request;
+    const [, , area = "", ...rest] = path.split("/");
+    if (area === "agent") return this.#serveLocally(rest, typeof body === "string" ? body : "");
 
     const { clock, servers, random, readLoss } = this.#world;
     const index = request.query?.find(([name]) => name === "index")?.[1];
-    if (index === String(servers.index)) await this.#waitForKeys(request.signal);
+    if (index === String(servers.index)) await this.#waitForKeys(signal);
 
     const isLost = area === "health" && random.chance(readLoss);
     let response = respond("No cluster leader", 500);
@@ -116,8 +118,8 @@ export class LightAgent {
       response = respond(area === "kv" ? keys() : servers.healthJson, 200, servers.index);
     }
     // The response is already old when it arrives.
-    await pause(clock, this.#isConnected ? READ_MS : HOLD_MS, request.signal);
-    request.signal.throwIfAborted();
+    await pause(clock, this.#isConnected ? READ_MS : HOLD_MS, signal);
+    signal.throwIfAborted();
     return response;
   }
 

@@ -134,9 +134,13 @@ describe("forwards requests for every datacenter", () => {
       const get = [{ KV: { Verb: "get", Key: key } }];
       expect((await put(agent, `/v1/txn?dc=${name}`, get)).body).toContain(`"Key":"${key}"`);
       const session = await put(agent, `/v1/session/create?dc=${name}`, { Node: `s1-${name}` });
-      const { ID } = session.json() as { readonly ID: string };
-      expect((await serverOf(name).request(`/v1/session/info/${ID}`)).body).toContain(ID);
-      expect((await put(agent, `/v1/session/destroy/${ID}?dc=${name}`)).body.trim()).toBe("true");
+      if (agent.implementation !== "rollcall" && agent.role === "client" && name !== datacenter) {
+        expect(session.body).toBe("cross datacenter lock must be created at server agent");
+      } else {
+        const { ID } = session.json() as { readonly ID: string };
+        expect((await serverOf(name).request(`/v1/session/info/${ID}`)).body).toContain(ID);
+        expect((await put(agent, `/v1/session/destroy/${ID}?dc=${name}`)).body.trim()).toBe("true");
+      }
       expect(await dig(agent, `web.service.${name}.consul`)).toBe(ADDRESSES[name]);
       expect(await dig(agent, `s1-${name}.node.${name}.consul`)).toBe(ADDRESSES[name]);
     }

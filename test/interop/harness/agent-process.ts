@@ -11,15 +11,13 @@ import { CONSUL_1_16 } from "./requirements.ts";
 /** The program of each implementation, which also has its commands. */
 export const PROGRAMS = {
   rollcall: ROLLCALL,
-  "consul-1.8": "consul",
   "consul-1.16": CONSUL_1_16 ?? "CONSUL_1_16 is not set",
 } as const;
 export type Implementation = keyof typeof PROGRAMS;
 
 /** Returns the tags for a test that runs these implementations (requirements.ts). */
 export function tagsOf(...implementations: readonly Implementation[]): string[] {
-  const consuls = implementations.filter((name) => name.startsWith("consul"));
-  return [...new Set(consuls.map((name) => name.replace(".", "_")))];
+  return implementations.includes("consul-1.16") ? ["consul-1_16"] : [];
 }
 
 export interface AgentOptions {

@@ -36,7 +36,10 @@ function recordsOf({ tables, chunks }: SnapshotContent): Records {
   const rows = Object.entries(others).map(([name, table]) => [
     name,
     Object.fromEntries(
-      [...table.rows.entries()].map(([key, record]) => [key, toComparable(record)]),
+      [...table.rows.entries()].map(([key, record]) => [
+        key,
+        toComparable(name === "configEntries" ? withoutZeroFields(record) : record),
+      ]),
     ),
   ]);
   return {
@@ -44,6 +47,20 @@ function recordsOf({ tables, chunks }: SnapshotContent): Records {
     chunks: toComparable(Object.fromEntries(chunks)),
     ...Object.fromEntries(rows),
   };
+}
+
+/**
+ * Returns a config entry without the fields that have Go's zero value. Consul writes every field of
+ * an entry to its snapshots, while Rollcall keeps the fields of the log entry.
+ */
+function withoutZeroFields(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutZeroFields);
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
+  const fields = Object.entries(value)
+    // A key with an empty value differs from no key in these maps.
+    .map(([name, part]) => [name, /^(Meta|Config)$/.test(name) ? part : withoutZeroFields(part)])
+    .filter(([, part]) => (typeof part === "object" ? Object.keys(part ?? {}).length > 0 : part));
+  return Object.fromEntries(fields);
 }
 
 /** Returns bytes as text, long ones as a hash: comparing these byte by byte would take minutes. */

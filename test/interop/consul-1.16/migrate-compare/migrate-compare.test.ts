@@ -1,7 +1,8 @@
 /** `migrate compare` against a running agent of Consul, and a Rollcall agent in its place. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { ApiClient, type ApiResponse } from "../../../../src/cli/api/api-client.ts";
+import { ApiResponse, type RawResponse } from "../../../../src/api/index.ts";
+import { ApiClient } from "../../../../src/cli/api/api-client.ts";
 import type { ComparisonReport } from "../../../../src/cli/migrate/compare/report.ts";
 import { runCli } from "../../../../src/cli/run-cli.ts";
 import { createTestHost } from "../../../../src/cli/testkit.ts";
@@ -103,7 +104,7 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
     }
 
     describe("with deliberate changes to Rollcall's responses", () => {
-      type Change = (response: ApiResponse) => Partial<ApiResponse>;
+      type Change = (response: ApiResponse) => Partial<RawResponse>;
       const replace =
         (from: RegExp | string, to: string): Change =>
         ({ body }) => ({ body: body.replace(from, to) });
@@ -154,7 +155,8 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
           const response = await send.call(this, request);
           if (this.origin.includes(dc.agent.address)) return response;
           const change = CHANGES.find(([path]) => request.path === `/v1/${path}`)?.[1];
-          return { ...response, ...change?.(response) };
+          const { status, body, headers } = response;
+          return new ApiResponse({ status, body, headers, ...change?.(response) });
         });
         onTestFinished(() => spy.mockRestore());
 
@@ -199,7 +201,8 @@ for (const implementation of ["rollcall", "consul-1.16"] as const) {
       ) {
         const response = await send.call(this, request);
         const isData = this.origin.includes(dc.agent.address) && !request.path.endsWith("/self");
-        return isData ? { ...response, body: "1", index: 1_000_000n } : response;
+        const headers = new Map(response.headers).set("x-consul-index", "1000000");
+        return isData ? new ApiResponse({ status: response.status, body: "1", headers }) : response;
       });
       onTestFinished(() => spy.mockRestore());
       const { host, output } = createTestHost(simPlatform({ seed: 1 }), {

@@ -2,19 +2,18 @@
  * Reads the agents of a datacenter and the state of its servers, with requests that both Consul and
  * Rollcall answer.
  */
+import { requestOf } from "../../api/index.ts";
 import { reasonOf, refused, type RollcallError } from "../../errors/index.ts";
 import {
   bool,
-  int,
   isAtLeast,
   jsonDecoder,
   list,
-  map,
   ROLLCALL_TAG,
   struct,
   text,
 } from "../../model/index.ts";
-import { unexpectedStatus, type ApiClient } from "../api/api-client.ts";
+import type { ApiClient } from "../api/api-client.ts";
 import { Failure } from "../base/command.ts";
 
 export interface ClusterAgent {
@@ -52,20 +51,9 @@ export interface Cluster {
   readonly enabledGates: readonly string[] | undefined;
 }
 
-const IGNORE = { unknown: "ignore" } as const;
-const decodeMembers = jsonDecoder(
-  list(struct("Member", { Name: text(), Status: int(), Tags: map(text()) })),
-  IGNORE,
-);
-const PEER = { ID: text(), Node: text(), Address: text(), Leader: bool(), Voter: bool() };
-const decodePeers = jsonDecoder(struct("Raft", { Servers: list(struct("Peer", PEER)) }), IGNORE);
-const decodeHealth = jsonDecoder(
-  struct("Health", { Servers: list(struct("Server", { ID: text(), Healthy: bool() })) }),
-  IGNORE,
-);
+/** The feature gates as Consul 2.1 lists them. Our route has no gates, and so lacks these fields. */
 const GATE = { Name: text(), DesiredEnabled: bool(), EffectiveEnabled: bool() };
-const decodeGates = jsonDecoder(list(struct("FeatureGate", GATE)), IGNORE);
-const decodeNames = jsonDecoder(list(text()), IGNORE);
+const decodeGates = jsonDecoder(list(struct("FeatureGate", GATE)), { unknown: "ignore" });
 
 /** Serf's number for the status `alive`. */
 const ALIVE = 1;
@@ -82,7 +70,7 @@ const UNHEALTHY = 429;
  */
 export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
   try {
-    return await api.fetchBytes({ method: "GET", path: "/v1/snapshot" });
+    return await api.fetchBytes(requestOf("GET /v1/snapshot"));
   } catch (error) {
     if (reasonOf(error) === "snapshot-not-ready") {
       throw new Failure(
@@ -104,19 +92,14 @@ export async function downloadSnapshot(api: ApiClient): Promise<Uint8Array> {
  * @throws {RollcallError} that names the permission, if the token lacks it
  */
 export async function readCluster(api: ApiClient, aliveNodes: readonly string[]): Promise<Cluster> {
-  const readOperator = async (path: string): Promise<string> => {
-    const { status, body, reason } = await api.send({
-      method: "GET",
-      path: `/v1/operator/${path}`,
-    });
-    if (status === 200 || (status === UNHEALTHY && body.startsWith("{"))) return body;
-    throw reason === "permission-denied"
-      ? missingPermission('operator = "read"', "read the servers' state")
-      : unexpectedStatus(status, body);
-  };
-  const health = decodeHealth(await readOperator("autopilot/health")).Servers ?? [];
-  const peers = decodePeers(await readOperator("raft/configuration")).Servers ?? [];
-  const members = decodeMembers(await api.fetch("GET", "/v1/agent/members")) ?? [];
+  const autopilot = await api.request("GET /v1/operator/autopilot/health");
+  if (autopilot.reason === "permission-denied") {
+    throw missingPermission('operator = "read"', "read the servers' state");
+  }
+  // A rate limit has the same status, but a text as its body.
+  const health = autopilot.value(autopilot.body.startsWith("{") ? UNHEALTHY : 200).Servers ?? [];
+  const peers = (await api.call("GET /v1/operator/raft/configuration")).Servers ?? [];
+  const members = (await api.call("GET /v1/agent/members")) ?? [];
 
   const names = new Set(members.map(({ Name }) => Name));
   const hidden = aliveNodes.find((name) => !names.has(name));
@@ -151,7 +134,7 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
     }));
 
   const datacenter = agents[0]?.tags["dc"] ?? "";
-  const datacenters = decodeNames(await api.fetch("GET", "/v1/catalog/datacenters")) ?? [];
+  const datacenters = (await api.call("GET /v1/catalog/datacenters")) ?? [];
   const hasGates = agents.some(({ isServer, version }) => isServer && isAtLeast(version, "2.1.0"));
   return {
     enabledGates: hasGates ? await readEnabledGates(api) : [],
@@ -167,9 +150,8 @@ export async function readCluster(api: ApiClient, aliveNodes: readonly string[])
  * Rollcall lists none, and earlier versions lack the endpoint.
  */
 async function readEnabledGates(api: ApiClient): Promise<Cluster["enabledGates"]> {
-  const { status, body } = await api.send({ method: "GET", path: "/v1/operator/features" });
-  if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
-  const gates = status === 200 ? (decodeGates(body) ?? []) : [];
+  const response = await api.request("GET /v1/operator/features");
+  const gates = response.status === 404 ? [] : (decodeGates(response.text()) ?? []);
   if (gates.length === 0) return undefined;
   return gates.flatMap((one) => (one.DesiredEnabled || one.EffectiveEnabled ? one.Name : []));
 }

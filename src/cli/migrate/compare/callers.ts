@@ -1,5 +1,6 @@
 /** The tokens that requests use. No secret ever comes from the snapshot. */
 import { createAuthorizer, policiesOfToken, type NamedPolicy } from "../../../acl/index.ts";
+import type { ValueOf } from "../../../api/index.ts";
 import type { RuntimeConfig } from "../../../config/index.ts";
 import { refused } from "../../../errors/index.ts";
 import type { ReadView } from "../../../server/state/index.ts";
@@ -93,7 +94,7 @@ export async function findDnsCaller(
   );
   if (status !== 200) return tokens.default === "" ? ANONYMOUS : { label, secret: tokens.default };
 
-  const { AccessorID } = body as { readonly AccessorID: string };
+  const { AccessorID } = body as Pick<ValueOf<"GET /v1/acl/token/self">, "AccessorID">;
   const secret = [tokens.default, ...callers.map((one) => one.secret)].find(
     (one) => state.acl.tokenBySecret(one)?.AccessorID === AccessorID,
   );

@@ -1,10 +1,10 @@
 /** The running Consul agent: its settings, its ports, and the limit on requests to it. */
+import type { ValueOf } from "../../../api/index.ts";
 import { loadConfig, type RuntimeConfig } from "../../../config/index.ts";
 import { PORT_MAX, splitHostPort } from "../../../encoding/go/index.ts";
 import { classifyError, messageOf, refused } from "../../../errors/index.ts";
-import { bool, int, jsonDecoder, struct, text } from "../../../model/index.ts";
 import { deadlineSignal, pause, type Clock, type IpAddress } from "../../../platform/index.ts";
-import { unexpectedStatus, type ApiClient } from "../../api/api-client.ts";
+import type { ApiClient } from "../../api/api-client.ts";
 import type { ApiConfig } from "../../api/api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
 import { USUAL_FLAGS } from "../check.ts";
@@ -13,19 +13,7 @@ import { ask, type Answer, type AskOptions, type Target } from "./ask.ts";
 import type { Request } from "./questions.ts";
 
 const FIRST_RESPONSE_MS = 30_000;
-const decodeSelf = jsonDecoder(
-  struct("Self", {
-    Config: struct("Config", { Datacenter: text(), NodeName: text(), Version: text() }),
-    DebugConfig: struct("DebugConfig", {
-      ACLsEnabled: bool(),
-      ACLResolverSettings: struct("ACL", { ACLDefaultPolicy: text() }),
-      DNSDomain: text(),
-      DNSPort: int(),
-    }),
-  }),
-  { unknown: "ignore" },
-);
-type Self = ReturnType<typeof decodeSelf>;
+type Self = ValueOf<"GET /v1/agent/self">;
 
 export interface LiveAgent {
   readonly api: ApiClient;
@@ -103,18 +91,15 @@ async function readSelf(api: ApiClient, clock: Clock): Promise<Self> {
   const notAnAgent = refused(`${api.origin} is not a Consul agent's HTTP API. Check -http-addr`);
   using deadline = deadlineSignal(clock, FIRST_RESPONSE_MS);
   const { signal } = deadline;
-  const { status, body, reason } = await api
-    .send({ method: "GET", path: "/v1/agent/self", signal })
-    .catch((error: unknown) => {
-      throw signal.aborted ? notAnAgent : error;
-    });
+  const response = await api.request("GET /v1/agent/self", { signal }).catch((error: unknown) => {
+    throw signal.aborted ? notAnAgent : error;
+  });
 
-  if (reason === "permission-denied") {
+  if (response.reason === "permission-denied") {
     throw missingPermission('agent_prefix "" { policy = "read" }', "read the agent's settings");
   }
-  if (status !== 200 && status !== 404) throw unexpectedStatus(status, body);
-  if (!body.includes('"DebugConfig"')) throw notAnAgent;
-  return decodeSelf(body);
+  if (!response.text(404).includes('"DebugConfig"')) throw notAnAgent;
+  return response.value();
 }
 
 /** Loads the files. The agent itself reports the settings that often come from flags. */

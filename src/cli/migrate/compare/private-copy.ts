@@ -3,6 +3,7 @@
  * are simulated, so it reaches nothing outside. Its timers never fire, and it refuses all writes.
  */
 import { startAgent } from "../../../agent/index.ts";
+import { requestOf } from "../../../api/index.ts";
 import type { Steps } from "../../../collections/index.ts";
 import { loadConfig, withTokens, type RuntimeConfig } from "../../../config/index.ts";
 import { messageOf, reasonOf, refused } from "../../../errors/index.ts";
@@ -44,7 +45,7 @@ export async function loadSnapshot(api: ApiClient, config: RuntimeConfig): Promi
   };
 
   try {
-    const archive = await api.stream({ method: "GET", path: "/v1/snapshot" });
+    const archive = await api.stream(requestOf("GET /v1/snapshot"));
     const { meta, content } = await decodeArchive(archive, (slices) =>
       decodeSnapshot(slices, { skipsType }),
     );

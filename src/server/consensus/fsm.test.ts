@@ -275,14 +275,14 @@ describe("an unknown verb or operation", () => {
     ),
     [
       "Invalid ConfigEntry operation 'sett'",
-      encodeCommand({ ...entry, body: { ...entry.body, Op: "sett" } } as Command),
+      encodeCommand({ ...entry, body: { ...(entry.body as object), Op: "sett" } } as Command),
     ] as const,
   ];
 
   test.each(cases)("in the log has no effect, and is logged: %s", (error, data) => {
     const logged: unknown[] = [];
     const fsm = start({ ...noLogger, warn: (_, fields) => logged.push(fields) });
-    // A fault would keep the entry out of the log, and an exception would mark the server as damaged.
+    // A fault would keep the entry out of the log, and an exception would damage the server.
     expect(fsm.faultOf(entryOf(1, data))).toBeUndefined();
     fsm.apply(entryOf(1, data));
     expect(fsm.store.sizeBytes).toBe(0);

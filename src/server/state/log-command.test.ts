@@ -28,7 +28,7 @@ function decoded(bytes: Uint8Array): Command {
  */
 const WITHOUT_WEIGHTS = "fsm/log-00-Register-service.bin";
 
-/** Fields that the recordings do not have. They are zero after decoding, and are not encoded then. */
+/** Fields that the recordings lack. They are zero after decoding, and are not encoded then. */
 const NEWER_FIELDS = new Set(
   `AccessLogs AI DestinationPartition DestinationPeer DestinationPort DisableRedirects EnvoyExtensions ExposedPort H2PING H2PingUseTLS HasEmptyResult
   Interval LocalBindSocketMode LocalBindSocketPath LocalServiceSocketPath Locality Mode MutualTLSMode OSService PeerName Ports

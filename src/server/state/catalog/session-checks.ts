@@ -6,6 +6,7 @@
 import type { Steps } from "../../../collections/index.ts";
 import type { HealthCheck, Session } from "../../../model/index.ts";
 import { putCheck } from "./catalog-write.ts";
+import { followsSession } from "./session-write.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { OrderedMap } from "../ordered-map.ts";
 import type { WriteTx } from "../write-tx.ts";
@@ -36,7 +37,7 @@ export function* updateSessionChecks(tx: WriteTx): Steps {
     // The whole ID is a secret, and reading a check needs no permission for sessions.
     const Output = `Session '${session.ID.slice(0, SHOWN_ID_CHARS)}...' ${state}`;
     for (const check of takeChecksOf(session)) {
-      yield* putCheck(tx, { ...check, Status, Output });
+      if (followsSession(tx, check)) yield* putCheck(tx, { ...check, Status, Output });
       yield;
     }
     yield;

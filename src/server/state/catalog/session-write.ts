@@ -4,7 +4,7 @@
  */
 import type { Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
-import type { DirEntry, SessionRequest } from "../../../model/index.ts";
+import type { DirEntry, HealthCheck, SessionRequest } from "../../../model/index.ts";
 import { foldCase, joinKey, shortNodeKeyOf } from "../keys.ts";
 import { deleteKey } from "../kv/kv-write.ts";
 import { deleteQueriesOfSession } from "./prepared-query-write.ts";
@@ -33,6 +33,14 @@ export function* applySession(tx: WriteTx, request: SessionRequest): Steps<strin
   }
 }
 
+/**
+ * Returns whether sessions decide the status of a check. Consul 1.16 stores a check of the type
+ * `session` without its `SessionName`, and treats it like any other. So such a check follows
+ * sessions only in the commands of a Rollcall leader, which have a stamp.
+ */
+export const followsSession = (tx: WriteTx, { Type, Definition }: HealthCheck): boolean =>
+  Type === "session" && (tx.isStamped || Definition.SessionName !== "");
+
 function createSession(tx: WriteTx, { Session: session }: SessionRequest): string {
   const { tables } = tx;
   if (session.ID === "") throw refused("Missing session ID");
@@ -46,7 +54,7 @@ function createSession(tx: WriteTx, { Session: session }: SessionRequest): strin
     const check = tables.checks.get(joinKey(foldCase(session.Node), foldCase(id)));
     if (check === undefined) throw refused(`Missing check '${id}' registration`);
     // A check of the type `session` may be critical, because the new session itself makes it pass.
-    if (check.Status === "critical" && check.Type !== "session") {
+    if (check.Status === "critical" && !followsSession(tx, check)) {
       throw refused(`Check '${id}' is in critical state`);
     }
   }

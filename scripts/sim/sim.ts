@@ -12,7 +12,6 @@
  *     npm run sim -- --seeds 500 --datacenters datacenters of complete agents
  *     npm run sim -- --seeds 500 --damaged-datacenters  the same with damage, full heaps, a full quota and cut ports
  *     npm run sim -- --seeds 20000 --locks     datacenters whose clients write with fencing numbers
- *     npm run sim -- --seeds 5000 --versions   servers that change between the versions 1.8 and 1.16
  *     npm run sim -- --seeds 1000 --hostile    datacenters with a hostile peer, 100 short runs each
  *     npm run sim -- --seeds 300 --certificates datacenters whose certificates expire, are replaced and removed
  *     npm run sim -- --seeds 3000 --operator   an operator who adds, reboots, replaces and removes servers
@@ -53,7 +52,6 @@ const KIND_OPTIONS = [
   "datacenters",
   "damaged-datacenters",
   "locks",
-  "versions",
   "hostile",
   "certificates",
   "operator",
@@ -115,7 +113,6 @@ async function main() {
       cores: { type: "boolean", default: false },
       restarts: { type: "boolean", default: false },
       reads: { type: "boolean", default: false },
-      versions: { type: "boolean", default: false },
       datacenters: { type: "boolean", default: false },
       damage: { type: "boolean", default: false },
       "damaged-datacenters": { type: "boolean", default: false },
@@ -139,7 +136,7 @@ async function main() {
   if (!isUsable || count < 1 || workers < 1) {
     console.error(
       "usage: npm run sim -- --seeds <count> [--from <seed>] [--workers <count>] [--stop-after <count>] " +
-        "[--cores | --restarts | --reads | --damage | --restores | --datacenters | --damaged-datacenters | --locks | --versions | --hostile | --certificates | --operator [--logs]]",
+        "[--cores | --restarts | --reads | --damage | --restores | --datacenters | --damaged-datacenters | --locks | --hostile | --certificates | --operator [--logs]]",
     );
     process.exit(2);
   }
@@ -326,7 +323,6 @@ async function work({ program, kind, keepsLogs, from, stride, end }: WorkerTask)
     restores: { simulate: simulations.runRestores },
     "damaged-datacenters": { simulate: simulations.runDamagedDatacenter },
     locks: { simulate: runLocks },
-    versions: { simulate: simulations.runMixedVersions },
     hostile: { simulate: runHostile },
     certificates: { simulate: runCertificates },
     operator: { simulate: simulations.runOperator },

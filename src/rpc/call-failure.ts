@@ -138,10 +138,6 @@ export const isLeaderRateLimited = (error: unknown): boolean =>
 export const tokensNotReplicated = (): RollcallError =>
   new RollcallError("request/overloaded", TOKENS_NOT_REPLICATED);
 
-/** The error of a gRPC call to a server that closes the connection at its first byte. */
-export const NO_GRPC = "The request reached a server that does not support it, such as Consul 1.8";
-export const lacksGrpc = (error: unknown): boolean => messageOf(error) === NO_GRPC;
-
 /** Whether the server does not have the method: it is older, or not a Rollcall server. */
 export function isUnknownMethod(error: unknown): boolean {
   return reasonOf(error) === "method-unknown";

@@ -1,10 +1,9 @@
 /** Calls the gRPC methods of a Consul server, on one further connection to its port 8300. */
 import type { Duplex } from "node:stream";
-import { refused } from "../errors/index.ts";
 import { GrpcChannel, GrpcError, TransportError } from "../grpc/index.ts";
 import { LIMITS } from "../limits/index.ts";
 import type { Clock } from "../platform/index.ts";
-import { errorOfText, NO_GRPC, notSent, unknownOutcome } from "./call-failure.ts";
+import { errorOfText, notSent, unknownOutcome } from "./call-failure.ts";
 import { CONNECTION_TYPE, prefaceOf, TOKEN_METADATA } from "./connections/connection-dispatcher.ts";
 import type { GrpcReply, GrpcRequest } from "./methods/method.ts";
 
@@ -45,7 +44,6 @@ export class GrpcCalls implements Disposable {
       return await channel.unary({ path, metadata }, message, signal);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;
-      if (error.description === "connection closed") throw refused(NO_GRPC);
       const isUnknown = error instanceof TransportError || error.status === "unavailable";
       throw isUnknown ? unknownOutcome(error) : errorOfText(error.description);
     }

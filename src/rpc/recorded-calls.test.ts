@@ -159,7 +159,7 @@ const states = (): Promise<readonly ServerWithMeta[]> | undefined =>
       return decodeReply(encoding, bodyOf(response), args);
     },
     { Datacenter: "" },
-    { datacenter: "dc1", isConsul18: false, callGrpc: () => expect.unreachable() },
+    { datacenter: "dc1", callGrpc: () => expect.unreachable() },
   );
 
 test("calls both of Consul's methods for the state of the servers", async () => {

@@ -34,7 +34,7 @@ export interface ServerRules {
   readonly temporaryMarksMax: number;
   /** Lets a simulation watch the condition and the configuration of the server. */
   readonly observe?: (consensus: Consensus) => void;
-  /** Changes the server's gossip tags, so that the feature gates take it for an older version. */
+  /** Changes the server's gossip tags, so that other agents take it for another version. */
   readonly changeTags?: (tags: Readonly<Record<string, string>>) => Record<string, string>;
 }
 

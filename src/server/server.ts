@@ -71,7 +71,7 @@ export interface Server extends AsyncDisposable {
   readonly permissions: PermissionSource | undefined;
   /**
    * Returns the token with all permissions that each leader creates for the servers. It is "" until
-   * a leader has created it, and in a cluster with servers of Consul 1.8.
+   * a leader has created it.
    */
   readonly serverToken: () => string;
   readonly gauges: readonly Gauge[];

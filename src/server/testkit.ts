@@ -33,6 +33,7 @@ export const singleServerPool: ServerPool = {
   members: () => [ownMember],
   joinAddresses: () => [],
   askJoinAddresses: () => Promise.resolve([]),
+  hasRefusedAsOld: () => false,
   withdrawBootstrap: () => {},
   primaryKey: () => undefined,
   announceLeader: () => {},

@@ -20,6 +20,5 @@ export {
   runRestores,
   shrinkCluster,
 } from "./cluster/cluster-run.ts";
-export { runMixedVersions } from "./features/mixed-versions.ts";
 export { runOperator } from "./operator/operator-run.ts";
 export { findDetectingSeed } from "./harness/seed-range.ts";

@@ -1,6 +1,5 @@
-/** Intentions in both forms, over the HTTP API of a complete agent. */
+/** Intentions over the HTTP API of a complete agent. */
 import { describe, expect, test } from "vitest";
-import { TAGS_OF_CONSUL_18 } from "../../server/consul-1.8-testkit.ts";
 import { startTestAgent } from "../testkit.ts";
 import type { SimAgent } from "../simulation/world.testkit.ts";
 
@@ -12,12 +11,9 @@ const intentions = (...Sources: object[]) => ({ Kind: "service-intentions", Name
 const API = { Name: "api", Action: "allow" };
 const DB = { Name: "db", Action: "deny" };
 
-describe.each([
-  ["config entries", {}],
-  ["the table of Consul 1.8", TAGS_OF_CONSUL_18],
-])("in %s", (_, serverRules) => {
+describe("intentions in config entries", () => {
   test("the config entry and the intentions endpoints show and change the same intentions", async () => {
-    await using agent = await startTestAgent("", { serverRules });
+    await using agent = await startTestAgent("");
     const Meta = { team: "a" };
     expect(await put(agent, "/v1/config", { ...intentions(DB, API), Meta })).toBe("true");
     expect(await agent.get("/v1/connect/intentions")).toMatchObject([
@@ -46,7 +42,7 @@ describe.each([
   });
 
   test("each change of a source raises the index of the entry", async () => {
-    await using agent = await startTestAgent("", { serverRules });
+    await using agent = await startTestAgent("");
     await put(agent, "/v1/config", intentions(API, DB));
     const index = async () => ((await agent.get(ENTRY)) as { ModifyIndex: number }).ModifyIndex;
     const first = await index();
@@ -55,7 +51,7 @@ describe.each([
   });
 
   test("permissions decide about HTTP requests; other connections are denied", async () => {
-    await using agent = await startTestAgent("", { serverRules });
+    await using agent = await startTestAgent("");
     const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1", Methods: ["GET"] } }];
     const refusal = await put(agent, `${EXACT}api`, { Permissions });
     expect(refusal).toMatch(/which is incompatible with L7 intentions permissions/);
@@ -71,7 +67,7 @@ describe.each([
   });
 
   test("a filter does not match the hidden action of an intention with permissions", async () => {
-    await using agent = await startTestAgent("", { serverRules });
+    await using agent = await startTestAgent("");
     const Permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1" } }];
     await agent.put("/v1/config", { Kind: "service-defaults", Name: "web", Protocol: "http" });
     await agent.put("/v1/config", intentions({ Name: "api", Permissions }, DB));
@@ -81,13 +77,13 @@ describe.each([
   });
 
   test("refuses a filter for the config entries, as Consul does", async () => {
-    await using agent = await startTestAgent("", { serverRules });
+    await using agent = await startTestAgent("");
     const { body } = await agent.send({ path: "/v1/config/service-intentions?filter=Name+==+a" });
     expect(body).toContain("filtering not supported for config entry kind=service-intentions");
   });
 
   test("a filter does not prevent the deletion of an intention by its names", async () => {
-    await using agent = await startTestAgent("", { serverRules });
+    await using agent = await startTestAgent("");
     await agent.put("/v1/config", intentions(API));
     await agent.send({ method: "DELETE", path: `${EXACT}api&filter=Action+==+deny` });
     expect(await agent.get("/v1/connect/intentions")).toEqual([]);
@@ -110,20 +106,4 @@ test("a write by name changes the local source, and keeps that of a peer with th
   expect(await isAllowed()).toEqual({ Allowed: true });
   await agent.send({ method: "DELETE", path: `${EXACT}api` });
   await expectSources(ofPeer);
-});
-
-test("the table of Consul 1.8 refuses the source of a peer", async () => {
-  await using agent = await startTestAgent("", { serverRules: TAGS_OF_CONSUL_18 });
-  expect(await put(agent, "/v1/config", intentions({ ...API, Peer: "east" }))).toContain(
-    "Intentions can have Peer only after their migration",
-  );
-});
-
-test("in the table of Consul 1.8, the index of an entry rises when one of its intentions gets another destination", async () => {
-  await using agent = await startTestAgent("", { serverRules: TAGS_OF_CONSUL_18 });
-  await agent.put("/v1/config", intentions(API, DB));
-  const moved = (await agent.get(`${EXACT}api`)) as { ID: string; ModifyIndex: number };
-  await agent.put(`/v1/connect/intentions/${moved.ID}`, { ...moved, DestinationName: "other" });
-  const after = (await agent.get(ENTRY)) as { ModifyIndex: number };
-  expect(after.ModifyIndex).toBeGreaterThan(moved.ModifyIndex);
 });

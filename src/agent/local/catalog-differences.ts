@@ -195,8 +195,7 @@ export function sameNode(remote: Node, info: NodeInfo): boolean {
 
 /**
  * Whether the catalog's copy of a service equals the local one, apart from the virtual IPs that the
- * servers add. Missing tags can be null or [], in a definition and, with servers of Consul 1.8,
- * also in the catalog.
+ * servers add. Missing tags can be null or [], both in a definition and in the catalog.
  */
 export function sameService(remote: NodeService, service: NodeService): boolean {
   // The state store adds virtual IPs to a service, so they are no difference.

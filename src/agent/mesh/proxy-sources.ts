@@ -152,15 +152,6 @@ export const optionalSource = <M extends QueryName>(
     }),
 });
 
-const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
-
-/**
- * Returns the source of the `mesh` config entry. Consul 1.8 servers refuse that kind, which counts
- * as a missing entry.
- */
-export const meshSource = (options: SourceOptions): Source<ValueOf<"ConfigEntry.Get">> =>
-  optionalSource(options, "ConfigEntry.Get", MESH, "config-kind-unknown", { Entry: null });
-
 /**
  * Calls `read` with the last index until `signal` aborts. After errors, it waits; the last value
  * stays in use.

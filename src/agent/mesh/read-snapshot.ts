@@ -6,7 +6,7 @@ import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import type { LeafRequest } from "./leaf-certificates.ts";
 import type { ServiceEntry } from "../local/local-state.ts";
 import { tokenOf } from "../local/registration-context.ts";
-import { leafSource, meshSource, readRequiredQuery, rootsSource } from "./proxy-sources.ts";
+import { leafSource, readRequiredQuery, rootsSource } from "./proxy-sources.ts";
 import { readApiGateway } from "./read-api-gateway.ts";
 import { readDialedServices } from "./read-dialed-services.ts";
 import { withPeers } from "./read-gateway-peers.ts";
@@ -27,6 +27,8 @@ import {
 
 const NO_INGRESS = { listeners: [], dnsNames: [] };
 const NO_ACCESS = { intentions: [], isAllowedByDefault: false, isPermissive: false };
+
+const MESH = { ...DEFAULT_QUERY, Kind: "mesh", Name: "mesh" };
 
 /** Returns the generation of the connections to a service; see `nextGeneration`. */
 export type FindGeneration = (access: Access & Pick<ProxySnapshot, "identity">) => string;
@@ -169,7 +171,7 @@ function readIdentity(
   const leaf = read(JSON.stringify(["leaf", request]), leafSource(context, request));
   const match = { ...DEFAULT_QUERY, Token, By: "destination", Names: [service] } as const;
   const intentions = readRequiredQuery(context, "Intention.Match", match, read);
-  const mesh = read("mesh", meshSource(context));
+  const mesh = readRequiredQuery(context, "ConfigEntry.Get", MESH, read);
   if (roots === undefined || leaf === undefined) return undefined;
   if (intentions === undefined || mesh === undefined) return undefined;
   const enforced = enforceableIntentions(intentions.Matches[0] ?? []);

@@ -17,6 +17,7 @@ import type { ClusterIdentity } from "./cluster-identity.ts";
 import type { GatewayTunnel } from "./gateway-tunnel.ts";
 import { openKeyring } from "./keyring-file.ts";
 import type { NameConflict } from "./name-conflict.ts";
+import type { OldServerFilter } from "./old-server-filter.ts";
 import {
   admitAddresses,
   admitToLan,
@@ -43,6 +44,7 @@ export interface PoolOptions {
 export interface LanIdentity {
   readonly nameConflict: NameConflict;
   readonly cluster: ClusterIdentity;
+  readonly oldServers: OldServerFilter;
 }
 
 /** Serf protocol version of all Consul releases since 0.4. */
@@ -174,6 +176,8 @@ function createAdmission(
     admitVersions(members);
     if (pool === "lan") admitToLan(members, own);
     else admitToWan(members);
+    // This agent's own entry says nothing about the servers that it joins.
+    identity?.oldServers.admit(members.filter(({ name }) => name !== ownName));
     identity?.cluster.admit(members);
   };
 }
@@ -257,7 +261,7 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName, 
     Bootstrap: config.bootstrap,
     Expect: config.bootstrapExpect,
     NonVoter: config.isReadReplica,
-    // Consul before 1.8 uses TLS only for calls to servers that have this tag.
+    // Consul's servers announce this tag whenever they have a CA for RPC.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
     // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv:
     // Raft pre-vote.

@@ -101,7 +101,7 @@ test("only a few agents of a pool rejoin at a time, and more at each interval", 
   expect(large.countSelected()).toBeLessThan(12);
 });
 
-const SERVER_TAGS = { role: "consul", port: "8300", vsn: "2", build: "1.8.7:" };
+const SERVER_TAGS = { role: "consul", port: "8300", vsn: "2", build: "1.16.4:" };
 type Member = PoolView["members"][number];
 const server = (status: Member["status"], dc = "dc1"): Member => {
   return { status, tags: { ...SERVER_TAGS, dc } };

@@ -29,6 +29,7 @@ import {
 import { discardUnconfirmedKey } from "./keyring-file.ts";
 import { toApiMember, toPoolMember } from "./members.ts";
 import { NameConflict } from "./name-conflict.ts";
+import { OldServerFilter } from "./old-server-filter.ts";
 
 /**
  * The limits of the survey before a bootstrap; a survey asks other agents for their members without
@@ -65,8 +66,9 @@ export class Pools implements AsyncDisposable {
       const hasWan = poolsOf(config).includes("wan");
       const wan = hasWan ? scope.use(await startPool(options, "wan", confirmKey)) : undefined;
       const nameConflict = new NameConflict(platform.clock, logger, config.nodeName);
-      const identity = { nameConflict, cluster: new ClusterIdentity(options) };
-      await identity.cluster.load();
+      const cluster = new ClusterIdentity(options);
+      const identity = { nameConflict, cluster, oldServers: new OldServerFilter() };
+      await cluster.load();
       const lan = scope.use(await startPool(options, "lan", confirmKey, identity));
       nameConflict.start(lan);
       return new Pools(lan, wan, identity, options, scope);

@@ -108,6 +108,7 @@ export function serverPool(pools: Pools, config: RuntimeConfig): ServerPool {
     members: () => lan.members().map((member) => pools.toLanMember(member)),
     askJoinAddresses: (signal) => pools.askJoinAddresses(signal),
     withdrawBootstrap: () => pools.withdrawBootstrap(),
+    hasRefusedAsOld: (nodeId) => pools.identity.oldServers.hasRefused(nodeId),
     joinAddresses: () => serverGossipAddresses(lan.members()),
     primaryKey: () => lan.primaryKey && encodeBase64(lan.primaryKey),
     announceLeader: () => lan.fireEvent(NEW_LEADER_EVENT, new TextEncoder().encode(nodeName)),

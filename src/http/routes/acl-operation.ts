@@ -58,10 +58,7 @@ export function aclNotFound(
   return new RollcallError("request/not-found", `Requested ${noun} does not exist: ACL not found`);
 }
 
-/**
- * Responds to the deletion of an ACL record, which may not have existed. Servers of Consul 1.8 do
- * not report a missing record.
- */
+/** Responds to the deletion of an ACL record, which may not have existed. */
 export async function respondDeleted(
   noun: string,
   deletion: Promise<unknown>,

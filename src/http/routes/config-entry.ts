@@ -147,41 +147,13 @@ async function deleteEntry(request: HttpRequest): Promise<HttpResponse> {
     ModifyIndex: expectedIndex(request),
   };
   const isConditional = request.query.has("cas");
-  if (isConditional && (await hasChangedOnOldServers(request, Entry))) {
-    return respond(writtenBody(false));
-  }
   const { Deleted } = await request.context.delegate.call("ConfigEntry.Delete", {
     Datacenter: request.query.get("dc"),
     Token: tokenOf(request),
     Op: isConditional ? "delete-cas" : "delete",
     Entry,
   });
-  return respond(isConditional ? writtenBody(Deleted ?? true) : EMPTY_OBJECT);
-}
-
-/**
- * Whether an entry has another index than `?cas` expects, on servers of Consul 1.8. Those servers,
- * whose entries have no hash, would delete it with any index.
- */
-async function hasChangedOnOldServers(
-  request: HttpRequest,
-  { Kind, Name, ModifyIndex }: ConfigEntry,
-): Promise<boolean> {
-  const query = {
-    ...DEFAULT_QUERY,
-    Datacenter: request.query.get("dc"),
-    Token: tokenOf(request),
-    Kind,
-    Name,
-  };
-  try {
-    const { Entry } = (await request.context.delegate.call("ConfigEntry.Get", query)).value;
-    return Entry?.Hash === 0n && Entry.ModifyIndex !== ModifyIndex;
-  } catch (error) {
-    // A token can delete the entries of gateways without the permission to read them.
-    if (reasonOf(error) === "permission-denied") return false;
-    throw error;
-  }
+  return respond(isConditional ? writtenBody(Deleted) : EMPTY_OBJECT);
 }
 
 const Overrides = struct("discoveryChainReadRequest", {

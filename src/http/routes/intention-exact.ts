@@ -17,7 +17,6 @@ import {
   requireQueryParameter,
   respondWithIntention,
 } from "./intention.ts";
-import { applyById, findInList, isIdRequired } from "./legacy-intention-exact.ts";
 
 const namesOf = (request: HttpRequest) => ({
   ...parseSourceName(requireQueryParameter(request, "source")),
@@ -28,12 +27,8 @@ const trueBody = jsonBody(bool())(true);
 
 async function get(request: HttpRequest): Promise<HttpResponse> {
   const [Exact, options] = [namesOf(request), queryOptions(request)];
-  const reading = sendRead(request, "Intention.Get", { ...options, IntentionID: "", Exact });
   return respondWithIntention(
-    Promise.resolve(reading).catch((error: unknown) => {
-      if (!isIdRequired(error)) throw error;
-      return findInList(request, { ...ZERO_INTENTION, ...Exact }, options);
-    }),
+    sendRead(request, "Intention.Get", { ...options, IntentionID: "", Exact }),
   );
 }
 
@@ -45,13 +40,7 @@ async function write(request: HttpRequest, op: "upsert" | "delete"): Promise<Htt
     throw refused(`source ${source} is invalid: cannot specify a peer here`);
   }
   const body = op === "delete" ? ZERO_INTENTION : await readIntention(request);
-  const given = { ...body, ...names, ID: "" };
-  try {
-    await applyIntention(request, op, given);
-  } catch (error) {
-    if (!isIdRequired(error)) throw error;
-    await applyById(request, op, given);
-  }
+  await applyIntention(request, op, { ...body, ...names, ID: "" });
   return respond(trueBody);
 }
 

@@ -2,8 +2,6 @@
 export { decodeConfigEntry, decodeRecord } from "./decode-entry.ts";
 export {
   extensionsOfEntry,
-  KINDS_OF_CONSUL_1_8,
-  laterFieldOf,
   newestFieldOf,
   unsupportedFeatureOf,
   unsupportedPartOf,

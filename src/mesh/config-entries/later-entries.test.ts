@@ -1,7 +1,7 @@
 /** Kinds and fields of config entries that Consul has since version 1.9. */
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "./decode-entry.ts";
-import { laterFieldOf, newestFieldOf } from "./later-fields.ts";
+import { newestFieldOf } from "./later-fields.ts";
 import { compileChain } from "./entry-change.ts";
 import { EntryList } from "./testkit.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
@@ -254,19 +254,6 @@ test("a change of the protocol is refused while permissions need it", () => {
   entries.put(permitted(get));
   expect(entries.delete("service-defaults", "web")).toMatchObject({ status: 500 });
   expect(entries.put({ ...HTTP, Protocol: "grpc" })).toMatchObject({ status: 200 });
-});
-
-test.each([
-  [HTTP, undefined],
-  [permitted(get), undefined],
-  [{ Kind: "mesh" }, "mesh"],
-  [setting("b"), "RequestHeaders"],
-  [ingress({}, {}, { TLS: { Enabled: true } }), undefined],
-  [ingress({}, {}, { TLS: { TLSMinVersion: "TLSv1_3" } }), "TLSMinVersion"],
-  [{ ...HTTP, MaxInboundConnections: 5 }, "MaxInboundConnections"],
-  [resolver({ Failover: { "*": { Targets: [{ Service: "a" }] } } }), "Targets"],
-])("finds what Consul 1.8 does not know in %j: %s", (entry, field) => {
-  expect(laterFieldOf(decodeConfigEntry(JSON.stringify(entry)))).toBe(field);
 });
 
 test.each([

@@ -17,17 +17,6 @@ import {
   type FieldSchema,
 } from "../../model/index.ts";
 
-/** The kinds that Consul 1.8 stores, and replicates to other datacenters. */
-export const KINDS_OF_CONSUL_1_8: readonly string[] = [
-  "service-defaults",
-  "proxy-defaults",
-  "service-router",
-  "service-splitter",
-  "service-resolver",
-  "ingress-gateway",
-  "terminating-gateway",
-];
-
 const GATEWAY_JWT = "JWTs at API gateways, a feature of Consul Enterprise";
 
 /**
@@ -82,18 +71,6 @@ export const validateScopesAndRanges = (entry: ConfigEntry): string | undefined 
       ? `${name} ${value as number} is out of range`
       : undefined;
   });
-
-/**
- * Returns the kind, or the name of a field that is set; undefined if Consul 1.8 knows everything.
- * Its servers would stop, or ignore it.
- */
-export function laterFieldOf(entry: ConfigEntry): string | undefined {
-  if (entry.Kind === "service-intentions") return undefined;
-  if (!KINDS_OF_CONSUL_1_8.includes(entry.Kind)) return entry.Kind;
-  return findInFields(entry, ({ name, schema }) =>
-    schema["x-extra"] === true && name !== "Hash" ? name : undefined,
-  );
-}
 
 /** Returns the name of a field that is set, or a value, that Consul 1.16 does not know. */
 export const newestFieldOf = (entry: ConfigEntry): string | undefined =>

@@ -98,7 +98,7 @@ const validateGatewayTls = (tls: GatewayTlsConfig): string | undefined =>
 const validateLimits = ({ PassiveHealthCheck, ...Limits }: IngressLimits): string | undefined =>
   limitErrors({ PassiveHealthCheck, Limits })[0];
 
-/** Validates the fields that Consul 1.8 does not have. */
+/** Validates a listener's TLS settings, and the headers and limits of its services. */
 function validateSettings(
   { Port, Protocol, Services }: Listener,
   tls: GatewayTlsConfig,

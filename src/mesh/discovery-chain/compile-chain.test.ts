@@ -23,25 +23,12 @@ interface Recording {
   }[];
 }
 
+/** The responses of Consul 1.16.4, without the virtual IPs, which the state store adds. */
 const directory = new URL("../testdata/chains/", import.meta.url);
 const recordings = readdirSync(directory).map(
   (name) => JSON.parse(readFileSync(new URL(name, directory), "utf8")) as Recording,
 );
 const encode = jsonEncoder(DiscoveryChain);
-
-/** The recordings are from Consul 1.8, whose chains and targets lack some fields. */
-function withoutLaterFields(json: string): object {
-  const omit = (record: object, names: RegExp): object =>
-    Object.fromEntries(Object.entries(record).filter(([name]) => !names.test(name)));
-  const chain = JSON.parse(json) as { readonly Targets: Readonly<Record<string, object>> };
-  const targets = Object.entries(chain.Targets).map(
-    ([id, target]) => [id, omit(target, /^(TransparentProxy|ConnectTimeout)$/)] as const,
-  );
-  return {
-    ...omit(chain, /^(Partition|Default|ServiceMeta|(Auto|Manual)VirtualIPs)$/),
-    Targets: Object.fromEntries(targets),
-  };
-}
 
 test.each(recordings)("$title", ({ entries: written, requests }) => {
   const entries = new EntryList();
@@ -57,7 +44,6 @@ test.each(recordings)("$title", ({ entries: written, requests }) => {
     const request = {
       service: url.pathname.split("/").at(-1) ?? "",
       datacenter: url.searchParams.get("compile-dc") ?? "dc1",
-      legacyDatacenter: "dc1",
       trustDomain: "{{trust-domain}}",
       overrides,
     };
@@ -65,7 +51,7 @@ test.each(recordings)("$title", ({ entries: written, requests }) => {
     const { CustomizationHash = "", ...expected } = response.Chain;
     expect(chain.CustomizationHash !== "").toBe(CustomizationHash !== "");
     if (chain.CustomizationHash !== "") hashes.push(chain.CustomizationHash);
-    expect(withoutLaterFields(encode({ ...chain, CustomizationHash: "" }))).toEqual(expected);
+    expect(JSON.parse(encode({ ...chain, CustomizationHash: "" }))).toEqual(expected);
   }
   expect(new Set(hashes).size).toBe(hashes.length);
 });

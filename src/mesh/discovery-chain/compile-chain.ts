@@ -40,11 +40,6 @@ export interface ChainRequest {
   readonly service: string;
   /** Datacenter of targets whose config entry names none. */
   readonly datacenter: string;
-  /**
-   * The datacenter of a caller that needs the form of Consul 1.8: IDs without a partition, and
-   * modes of mesh gateways only for targets in other datacenters.
-   */
-  readonly legacyDatacenter?: string | undefined;
   readonly trustDomain: string;
   readonly overrides?: ChainOverrides;
 }
@@ -88,14 +83,12 @@ class ChainCompiler {
   /** The overrides that changed something. */
   #effective: ChainOverrides = {};
   readonly #size: ChainSize;
-  readonly #partition: string;
   #related: ReadonlySet<string> | undefined;
 
   constructor(request: ChainRequest, find: FindEntry) {
     this.#request = request;
     this.#find = find;
     this.#size = new ChainSize(request.service);
-    this.#partition = request.legacyDatacenter === undefined ? DEFAULT_SCOPE : "";
   }
 
   compile(): DiscoveryChain {
@@ -123,7 +116,7 @@ class ChainCompiler {
     return {
       ServiceName: service,
       Namespace: DEFAULT_SCOPE,
-      Partition: this.#partition,
+      Partition: DEFAULT_SCOPE,
       Datacenter: datacenter,
       CustomizationHash: customizationHash(this.#effective),
       Default: Default && this.#targets.get(Target)?.Service === service,
@@ -231,9 +224,8 @@ class ChainCompiler {
             ? this.#splitterOrResolver(destination)
             : this.#resolver(destination);
         this.#countStep(name + NextNode);
-        const changesHeaders = RequestHeaders !== null || ResponseHeaders !== null;
         return {
-          Definition: changesHeaders || this.#partition !== "" ? split : null,
+          Definition: split,
           Weight,
           NextNode,
         };
@@ -313,14 +305,13 @@ class ChainCompiler {
     const External = (defaults?.ExternalSNI ?? "") !== "";
     if (External) requireNoSettings(Service, entry);
     const Name = sniOf(destination, this.#request.trustDomain);
-    const hasMode = !External && Datacenter !== this.#request.legacyDatacenter;
     const mode = defaults?.MeshGateway.Mode || (global?.MeshGateway.Mode ?? "");
     const DialedDirectly =
       !External && [defaults, global].some((one) => one?.TransparentProxy.DialedDirectly);
     const target = {
       ID,
       ...destination,
-      MeshGateway: { Mode: hasMode ? this.#meshGatewayMode(mode) : "" },
+      MeshGateway: { Mode: External ? "" : this.#meshGatewayMode(mode) },
       Subset: Subset ?? { Filter: "", OnlyPassing: false },
       TransparentProxy: { OutboundListenerPort: 0, DialedDirectly },
       ConnectTimeout: this.#connectTimeout(entry),
@@ -373,7 +364,7 @@ class ChainCompiler {
     Service: to.Service,
     ServiceSubset: to.ServiceSubset ?? "",
     Namespace: to.Namespace || DEFAULT_SCOPE,
-    Partition: this.#partition && (to.Partition || this.#partition),
+    Partition: DEFAULT_SCOPE && (to.Partition || DEFAULT_SCOPE),
     Datacenter: this.#request.datacenter,
     Peer: "",
   });

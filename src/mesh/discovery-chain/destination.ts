@@ -20,7 +20,7 @@ export type Destination = Pick<
 const joinParts = (...parts: readonly string[]): string =>
   parts.filter((part) => part !== "").join(".");
 
-/** Returns the ID of a destination's target. Without a partition, it has the form of Consul 1.8. */
+/** Returns the ID of a destination's target. Empty parts are omitted. */
 export const targetId = ({
   Service,
   ServiceSubset,

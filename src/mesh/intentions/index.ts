@@ -7,12 +7,6 @@ export {
   validateServiceName,
 } from "./intention-names.ts";
 export {
-  derivedEntriesOf,
-  derivedEntryOf,
-  migratedEntriesOf,
-  tableChangeOf,
-} from "./legacy-entries.ts";
-export {
   byPrecedence,
   decidingIntention,
   intentionMatcher,

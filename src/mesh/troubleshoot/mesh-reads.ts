@@ -108,8 +108,8 @@ export class MeshReads {
     const { value, meta } = await this.call(method, { ...all, ...where, ServiceName, Filter });
     const { authorizer } = this.#context;
     const isOfService = method === "Health.ServiceNodes" && Peer === "";
-    // Check the permissions here too, because Consul 1.8 does not report that it has filtered a
-    // list, and no server reports that to a caller with the anonymous token.
+    // Check the permissions here too, because a server does not tell a caller with the anonymous
+    // token that it has filtered a list.
     const mayRead = isOfService
       ? authorizer.allows("service", ServiceName, "read") && authorizer.allowsAll("node", "read")
       : this.#readsCatalog || (Peer !== "" && authorizer.allowsAny("service", "write"));

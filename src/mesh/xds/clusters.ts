@@ -42,11 +42,7 @@ export interface TargetCluster {
 /**
  * Whether no config entry changes how the upstream is reached. Settings with JSON apply only then.
  */
-export function isDefaultChain({ chain }: UpstreamSnapshot): boolean {
-  const { Default = false, Target = "" } = chain.Nodes?.[chain.StartNode]?.Resolver ?? {};
-  // Consul 1.8 servers do not send `chain.Default`, so the first resolver is checked too.
-  return chain.Default || (Default && chain.Targets?.[Target]?.Service === chain.ServiceName);
-}
+export const isDefaultChain = ({ chain }: UpstreamSnapshot): boolean => chain.Default;
 
 /** Returns the cluster of an upstream's settings; undefined without a valid one. */
 function customCluster(snapshot: UpstreamSnapshot): TypedMessage | undefined {

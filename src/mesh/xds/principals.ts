@@ -65,7 +65,7 @@ const nameInUri = (service: string): string =>
 
 /**
  * The maximum length of all exceptions in a pattern, and below that of a single one. The time for
- * which Envoy compiles the pattern grows quadratically: 8,192 characters took 1.8 s. SECURITY.md
+ * which Envoy compiles the pattern grows quadratically: 8,192 characters took 1,800 ms. SECURITY.md
  * names both limits.
  */
 const EXCEPTIONS_MAX_CHARS = 4096;

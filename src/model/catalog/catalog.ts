@@ -97,7 +97,7 @@ export const Weights = struct("Weights", {
 });
 export type Weights = Static<typeof Weights>;
 
-/** A field of later versions than 1.8. */
+/** A text field that messages and JSON omit while it is empty. */
 const newText = (snakeCase: string) => alias(extension(omitEmpty(text())), snakeCase);
 
 /** How traffic to other datacenters passes mesh gateways: "none", "local" or "remote". */
@@ -435,7 +435,7 @@ export const ZERO_CHECK_DEFINITION = zeroValue(HealthCheckDefinition);
 
 /**
  * Returns the `Type` of a catalog check; empty if its definition has none. If it has several, the
- * order is that of Consul 1.8.
+ * first one below applies.
  */
 export function catalogCheckType(of: HealthCheckDefinition): string {
   const isAlias = of.AliasNode !== "" || of.AliasService !== "";

@@ -204,7 +204,7 @@ export const CheckDefinition = struct("CheckDefinition", {
 });
 export type CheckDefinition = Static<typeof CheckDefinition>;
 
-/** The JSON of a proxy outside the catalog. Consul 1.8 refuses a `Mode`, even an empty one. */
+/** The JSON of a proxy outside the catalog. Like Consul's client, it omits an empty `Mode`. */
 export const ProxyDefinition = struct("ConnectProxyConfig", {
   ...ConnectProxyConfig.properties,
   Mode: omitEmpty(ConnectProxyConfig.properties.Mode),

@@ -39,8 +39,8 @@ export function isSameCheck(known: HealthCheck, check: HealthCheck): boolean {
 }
 
 /**
- * Returns a record as a server with Consul 1.8 stores it, if `stored` comes from such a server: it
- * drops the fields that are marked with `extension`.
+ * Returns a record without the `extension` fields that are zero in `stored`. A server that does not
+ * know such a field drops it, so the record would otherwise differ from the stored one forever.
  */
 export const withStoredExtensions = <T extends TSchema>(
   schema: T,

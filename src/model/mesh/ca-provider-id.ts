@@ -4,26 +4,18 @@
  */
 import { createHash } from "node:crypto";
 
-interface KeySource {
+export interface CaKeySource {
   readonly privateKey: string;
   readonly rootCert: string;
 }
 
 export const providerIdOf = (
-  { privateKey, rootCert, key }: KeySource & { readonly key: { type: string; bits: number } },
+  { privateKey, rootCert, key }: CaKeySource & { readonly key: { type: string; bits: number } },
   isPrimary: boolean,
-): string => hashOf([privateKey, rootCert, key.type, key.bits, isPrimary]);
+): string => hashCaSettings([privateKey, rootCert, key.type, key.bits, isPrimary]);
 
-/**
- * Returns the ID of Consul 1.8. Consul 1.16 moves a key from there to its own ID, where 1.8 does
- * not find it.
- */
-export const legacyProviderIdOf = (
-  { privateKey, rootCert }: KeySource,
-  isPrimary: boolean,
-): string => hashOf([privateKey, rootCert, isPrimary]);
-
-const hashOf = (parts: readonly (string | number | boolean)[]): string =>
+/** Returns the SHA-256 hash of the settings, as hexadecimal bytes with colons. */
+export const hashCaSettings = (parts: readonly (string | number | boolean)[]): string =>
   createHash("sha256")
     .update(parts.join())
     .digest("hex")

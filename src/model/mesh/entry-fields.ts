@@ -31,7 +31,7 @@ export const ENTRY_HEAD = {
   }),
 };
 
-/** Marks a field that Consul 1.16 has, and Consul 1.8 does not. */
+/** Marks a field that stored entries can lack, and that is omitted while it is zero. */
 export const later = <T extends TSchema>(field: T): T => extension(omitEmpty(field));
 
 /** Marks a field that only versions of Consul after 1.16 have. */

@@ -265,7 +265,7 @@ export const Intention = struct("Intention", {
 export type Intention = Static<typeof Intention>;
 export const ZERO_INTENTION = zeroValue(Intention);
 
-/** The place where servers store intentions: the table of Consul 1.8, or config entries. */
+/** The place where servers store intentions: the legacy table, or config entries. */
 export type IntentionOrigin = "legacy" | "config";
 
 /** The end of a connection by which intentions are selected. */

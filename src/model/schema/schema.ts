@@ -256,8 +256,8 @@ export const omitEmpty = <T extends TSchema>(field: T): T =>
 export const omitZero = <T extends TSchema>(field: T): T => ({ ...field, "x-omitzero": true });
 
 /**
- * Marks a field that the struct of Consul 1.8 does not have. Messages omit it while it is zero, and
- * it is zero where it is absent.
+ * Marks a field that some peers or stored records do not have. Messages omit it while it is zero,
+ * and it is zero where it is absent.
  */
 export function extension<T extends TSchema>(field: T): T {
   return { ...(field as object), "x-extra": true } as unknown as T;

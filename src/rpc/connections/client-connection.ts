@@ -18,7 +18,6 @@ import {
   isUnknownMethod,
   lacksMethod,
   KEEPALIVE_TIMEOUT,
-  NO_GRPC,
   notSent,
   outcomeOf,
   TimedOut,
@@ -337,14 +336,12 @@ export class ClientConnection implements Disposable {
     const { fallback } = definition;
     const mayMove = isMovable(method) || onPush !== undefined;
     const limits = { signal, origin, onPush, isLastResort, delta, isMovable: mayMove };
-    const release = consulReleaseOf(server);
-    const isMissing = release !== undefined && definition.isRollcallOnly === true;
+    const isMissing = consulReleaseOf(server) !== undefined && definition.isRollcallOnly === true;
     if (fallback === undefined) {
       if (isMissing) return Promise.reject(errorOfText(`rpc: can't find method ${method}`));
       return this.#send(method, definition, args, limits);
     }
 
-    const isConsul18 = release?.startsWith("1.8.") === true;
     const { clock, serverDatacenter } = this.#options;
     const callInstead = () =>
       fallback(
@@ -352,9 +349,7 @@ export class ClientConnection implements Disposable {
         args,
         {
           datacenter: serverDatacenter,
-          isConsul18,
           callGrpc: async (request) => {
-            if (isConsul18) throw refused(NO_GRPC);
             this.#missingMethods.add(method);
             const module = await onThreads(clock, import("../grpc-call.ts"));
             if (this.#closing.signal.aborted) throw notSent(this.#closing.signal.reason);

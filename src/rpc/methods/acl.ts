@@ -22,7 +22,6 @@ import {
   extension,
   int,
   list,
-  matchesServiceIdentity,
   msgpackCodec,
   pointer,
   struct,
@@ -51,14 +50,11 @@ import { BLOCKING_READ, DELETE, READ, WRITE } from "./traits.ts";
 export interface TokenQuery extends QueryOptions {
   readonly TokenID: string;
   readonly TokenIDType: "secret" | "accessor";
-  /**
-   * Whether the reply includes the content of the token's policies and roles. Servers of Consul 1.8
-   * ignore this field.
-   */
+  /** Whether the reply includes the content of the token's policies and roles. */
   readonly Expanded?: boolean;
   /**
    * The `digestOfLinks` of the roles and policies that the caller has cached for the token. It
-   * applies only to a read by secret. Consul and Rollcall 2.0 ignore this field.
+   * applies only to a read by secret. Consul ignores this field.
    */
   readonly LinksDigest?: string;
 }
@@ -273,16 +269,7 @@ export const ACL = {
       toWire: (args: TokenListQuery) => tokenListFields(args),
       fromWire: (wire) => ({ ...toQuery(wire), ...tokenListFields(wire) }),
     }),
-    reply: answer(
-      { Tokens: list(AclTokenListStub) },
-      {
-        toWire: (value) => value,
-        // Servers of Consul 1.8 ignore `ServiceName`, so filter the reply here.
-        fromWire: ({ Tokens }, { ServiceName = "" }) => ({
-          Tokens: (Tokens ?? []).filter((token) => matchesServiceIdentity(token, ServiceName)),
-        }),
-      },
-    ),
+    reply: listAnswer("Tokens", AclTokenListStub),
   }),
   "ACL.TokenBatchRead": query<
     QueryOptions & { readonly AccessorIDs: readonly string[] | null },

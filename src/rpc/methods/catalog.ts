@@ -263,8 +263,6 @@ export const CATALOG = {
     isCachedForDns: true,
     args: peerQueryArgs({ ServiceName: text() }),
     reply: TEXT_REPLY,
-    // Servers of Consul 1.8 assign no virtual IPs.
-    fallback: () => Promise.resolve(""),
   }),
   "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
     ...CATALOG_READ,

@@ -18,7 +18,6 @@ import {
   listCodec,
   MeshGatewayConfig,
   msgpackCodec,
-  nullableBool,
   pointer,
   rawCodec,
   recordCodec,
@@ -208,11 +207,7 @@ export interface DiscoveryChainQuery extends QueryOptions {
   /** The datacenter for which the chain is compiled. Empty means the datacenter of the request. */
   readonly EvaluateInDatacenter: string;
   readonly EvaluateInNamespace: string;
-  /**
-   * The partition for which the chain is compiled. Requests of Consul 1.8 lack this field, so null
-   * means that the caller needs a chain in the form of that version.
-   */
-  readonly EvaluateInPartition: unknown;
+  readonly EvaluateInPartition: string;
   readonly OverrideProtocol: string;
   /** The connect timeout that replaces those of the config entries, in nanoseconds. */
   readonly OverrideConnectTimeout: number;
@@ -281,20 +276,15 @@ export const CONFIG_ENTRY = {
       return call("ConfigEntry.Apply", apply, args);
     },
   }),
-  /**
-   * Deletes a config entry. Servers of Consul 1.8 ignore the condition of `delete-cas`, and reply
-   * without `Deleted`.
-   */
+  /** Deletes a config entry. `Deleted` is false if the condition of `delete-cas` is not met. */
   "ConfigEntry.Delete": method<
     ConfigEntryWrite<"delete" | "delete-cas">,
-    { readonly Deleted: boolean | null }
+    { readonly Deleted: boolean }
   >({
     ...DELETE,
     timer: "config_entry.delete",
     args: writeArgs("delete", "delete-cas"),
-    reply: unconvertedReply(
-      msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: extension(nullableBool()) })),
-    ),
+    reply: unconvertedReply(msgpackCodec(struct("ConfigEntryDeleteResponse", { Deleted: bool() }))),
   }),
   "ConfigEntry.Get": get,
   "ConfigEntry.List": query<EntryQuery, EntriesOfKind>({
@@ -308,10 +298,7 @@ export const CONFIG_ENTRY = {
   }),
   "ConfigEntry.ListAll": query<
     QueryOptions & {
-      /**
-       * The kinds of entries to list, or null for the kinds that Consul 1.8 knows. Consul has had
-       * this field since version 1.9.
-       */
+      /** The kinds of entries to list, or null for `DEFAULT_LISTED_KINDS`. */
       readonly Kinds: readonly string[] | null;
     },
     AllEntries
@@ -335,7 +322,7 @@ export const CONFIG_ENTRY = {
     args: queryArgs({
       EvaluateInDatacenter: text(),
       EvaluateInNamespace: text(),
-      EvaluateInPartition: extension(any()),
+      EvaluateInPartition: text(),
       Name: text(),
       OverrideConnectTimeout: duration(),
       OverrideMeshGateway: MeshGatewayConfig,

@@ -228,7 +228,6 @@ describe("a method that Consul has only in gRPC", () => {
     const other = () => expect.fail("no other method is needed");
     return METHODS[method].fallback?.(other, { ...DEFAULT_QUERY, ID: "", ...args } as never, {
       datacenter: "dc1",
-      isConsul18: false,
       callGrpc,
     });
   }

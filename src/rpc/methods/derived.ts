@@ -25,8 +25,7 @@ export const DERIVED_METHODS: Readonly<Record<string, ServerCodec>> = {
       return { ...fromMeta(meta), Services };
     },
   }),
-  // Our method has no `Global`: Rollcall agents ask each datacenter, because servers of Consul 1.8
-  // need a fallback.
+  // Our method has no `Global`, because Rollcall agents ask each datacenter themselves.
   "Operator.Usage": serverCodec({
     rate: "read",
     priority: "liveness",

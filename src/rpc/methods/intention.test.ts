@@ -1,4 +1,4 @@
-/** The forms of intentions for each version of Consul. Requests and intentions are recorded. */
+/** Lists and matches of intentions, with recorded requests and replies of Consul 1.16. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Intention } from "../../model/index.ts";
@@ -15,11 +15,6 @@ const RECORDED = JSON.parse(testdata("consul-1.16-replication.json").toString())
   string
 >;
 const ofConsul116 = (key: string) => new MsgpackReader(Buffer.from(RECORDED[key] ?? "", "base64"));
-function ofConsul18(name: string): MsgpackReader {
-  const from = new MsgpackReader(testdata(`Intention-${name}.req.bin`));
-  codecOf(any).read(from);
-  return from;
-}
 
 const { value, meta } = decodeReply(
   METHODS["Intention.List"],
@@ -55,21 +50,15 @@ const summaryOf = (one: Intention): string =>
     .filter(Boolean)
     .join(" ");
 const COMPLETE = ["web api HTTP", "web db allow ID", "web jwt allow JWT", "east pay api allow"];
-const FOR_1_8 = ["web api deny HTTP ID", "web db allow ID", "web jwt deny ID"];
 
-test.each([
-  ["Consul 1.16", ofConsul116("request Intention.List during the migration"), COMPLETE, "config"],
-  ["Consul 1.8", ofConsul18("List"), FOR_1_8, "legacy"],
-  [
-    "Consul 1.16 that replicates the table",
-    ofConsul116("request Intention.List of the table"),
-    ["web api deny ID", "web db allow ID", "web jwt deny ID"],
-    "legacy",
-  ],
-])("lists the intentions for %s", async (_, request, expected, origin) => {
-  const { sent } = await serve("Intention.List", request, { value, meta });
-  expect([sent.Intentions.map(summaryOf), sent.DataOrigin]).toEqual([expected, origin]);
-});
+test.each(["during the migration", "of the table"])(
+  "sends all intentions unchanged for Consul's request %s",
+  async (kind) => {
+    const request = ofConsul116(`request Intention.List ${kind}`);
+    const { sent } = await serve("Intention.List", request, { value, meta });
+    expect([sent.Intentions.map(summaryOf), sent.DataOrigin]).toEqual([COMPLETE, "config"]);
+  },
+);
 
 test("a secondary datacenter of Consul 1.16 asks for the table during its migration", async () => {
   const request = ofConsul116("request Intention.List during the migration");
@@ -78,7 +67,7 @@ test("a secondary datacenter of Consul 1.16 asks for the table during its migrat
   });
 });
 
-test("only an agent that knows peers gets their sources in matches", async () => {
+test("matches include the sources of peers", async () => {
   const { args } = METHODS["Intention.Match"];
   const own = args.codec.encode(
     args.toWire({ ...DEFAULT_QUERY, By: "destination", Names: ["api"] }, "dc1"),
@@ -88,22 +77,4 @@ test("only an agent that knows peers gets their sources in matches", async () =>
       await serve("Intention.Match", request, { value: { Matches: [value.Intentions] }, meta })
     ).sent.Matches[0].map(summaryOf);
   expect(await matchesFor(new MsgpackReader(own))).toEqual(COMPLETE);
-  expect(await matchesFor(ofConsul18("Match"))).toEqual(FOR_1_8);
-});
-
-test("recognizes a write of Consul 1.8, also after a server has forwarded it", async () => {
-  const { args: codec } = METHODS["Intention.Apply"];
-  const forward = async (args: object) =>
-    (
-      await serve(
-        "Intention.Apply",
-        new MsgpackReader(codec.codec.encode(codec.toWire(args as never, "dc1"))),
-        "",
-      )
-    ).args;
-  const { args } = await serve("Intention.Apply", ofConsul18("Apply-create"), "");
-  expect(await forward(args as object)).toMatchObject({ IsLegacyCaller: true });
-  expect(await forward({ ...(args as object), IsLegacyCaller: undefined })).toMatchObject({
-    IsLegacyCaller: false,
-  });
 });

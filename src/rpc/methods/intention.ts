@@ -1,26 +1,18 @@
-/**
- * Intention: which services may connect to which.
- *
- * Agents of Consul 1.8 need IDs, and would take the source of a peer for a local service. The
- * server that receives a request recognizes them by a missing field, and converts the reply.
- */
+/** Intention: which services may connect to which. */
 import { refused } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import {
   any,
   bool,
   extension,
-  fromLegacyIntention,
   Intention,
   list,
   msgpackCodec,
-  nullableBool,
   pointer,
   reportingUnknownFields,
   requireLocalScope,
   struct,
   text,
-  toLegacyIntentions,
   ZERO_INTENTION,
   type IntentionOrigin,
   type Static,
@@ -41,11 +33,7 @@ import { BLOCKING_READ, READ, WRITE } from "./traits.ts";
 type Op = "create" | "update" | "upsert" | "delete";
 const ApplyRequest = struct("IntentionRequest", {
   Datacenter: text(),
-  // `SourcePeer` is null if the caller does not know it.
-  Intention: pointer(
-    struct("Intention", { ...Intention.properties, SourcePeer: extension(any()) }),
-  ),
-  IsLegacyCaller: extension(bool()),
+  Intention: pointer(Intention),
   Mutation: extension(any()),
   Op: text<Op>(),
   Token: text(),
@@ -54,34 +42,26 @@ type ApplyArgs = DatacenterArgs & {
   /** The operation. `upsert`, and `delete` without an ID, select the intention by its names. */
   readonly Op: Op;
   readonly Intention: Intention;
-  /** The caller can write intentions only by ID. */
-  readonly IsLegacyCaller?: boolean;
 };
 
 const applyArgs: ArgsCodec<ApplyArgs, Static<typeof ApplyRequest>> = {
   codec: msgpackCodec(ApplyRequest),
-  toWire: ({ Datacenter, Token = "", IsLegacyCaller = false, ...args }, own) => ({
+  toWire: ({ Datacenter, Token = "", ...args }, own) => ({
     ...args,
     Datacenter: datacenterOr(Datacenter, own),
-    IsLegacyCaller,
     Mutation: null,
     Token,
   }),
-  fromWire: ({ Intention: given, IsLegacyCaller, Mutation, ...args }) => {
+  fromWire: ({ Intention: given, Mutation, ...args }) => {
     if (Mutation !== null) {
       throw refused("Mutation field is internal only and must not be set via RPC");
     }
-    const { SourcePeer } = given ?? ZERO_INTENTION;
-    if (SourcePeer !== null && SourcePeer !== "") {
+    if (given !== null && given.SourcePeer !== "") {
       throw refused(
         "SourcePeer field is not supported on this endpoint. Use config entries instead",
       );
     }
-    return {
-      ...args,
-      Intention: { ...(given ?? ZERO_INTENTION), SourcePeer: "" },
-      IsLegacyCaller: IsLegacyCaller || SourcePeer === null,
-    };
+    return { ...args, Intention: given ?? ZERO_INTENTION };
   },
 };
 
@@ -117,7 +97,7 @@ const QUERY_FIELDS = {
     struct("IntentionQueryMatch", {
       Entries: list(Names),
       Type: text<"source" | "destination">(),
-      WithSamenessGroups: extension(nullableBool()),
+      WithSamenessGroups: bool(),
     }),
   ),
 };
@@ -191,23 +171,17 @@ const getArgs: ArgsCodec<IntentionGet> = convertedQueryArgs(QUERY_FIELDS, {
 });
 
 export interface IntentionList extends QueryOptions {
-  /** Lists the table of Consul 1.8, also after the migration. */
+  /**
+   * Lists the legacy table, also after the migration. Consul's leader in a secondary datacenter
+   * waits until that table is empty in the primary one.
+   */
   readonly Legacy?: boolean;
 }
-/**
- * The arguments of a list of intentions. `Legacy` and `PeerName` are null in the requests of Consul
- * 1.8. A later version sends only `PeerName` while it replicates the table.
- */
-const LIST_FIELDS = {
-  ...NODE_QUERY,
-  Legacy: extension(nullableBool()),
-  PeerName: extension(any()),
-};
-type WireList = { readonly Legacy: boolean | null; readonly PeerName: unknown };
+const LIST_FIELDS = { ...NODE_QUERY, Legacy: bool() };
 
 const listArgs: ArgsCodec<IntentionList> = convertedQueryArgs(LIST_FIELDS, {
-  toWire: ({ Legacy = false }: IntentionList) => ({ ...emptyNodeFields(), Legacy, PeerName: null }),
-  fromWire: (wire) => ({ ...toQuery(wire), Legacy: wire.Legacy === true }),
+  toWire: ({ Legacy = false }: IntentionList) => ({ ...emptyNodeFields(), Legacy }),
+  fromWire: (wire) => ({ ...toQuery(wire), Legacy: wire.Legacy }),
 });
 
 export interface Intentions {
@@ -215,29 +189,17 @@ export interface Intentions {
   readonly DataOrigin: IntentionOrigin;
 }
 const RECEIVED = list(reportingUnknownFields(Intention));
-const received = (found: readonly Intention[] | null): readonly Intention[] =>
-  (found ?? []).map(fromLegacyIntention);
 
-const intentionsAnswer = (toWire: (value: Intentions, wireArgs: never) => Intentions) =>
-  answer(
-    { Intentions: RECEIVED, DataOrigin: extension(text()) },
-    {
-      toWire,
-      fromWire: (wire): Intentions => ({
-        Intentions: received(wire.Intentions),
-        DataOrigin: wire.DataOrigin === "config" ? "config" : "legacy",
-      }),
-    },
-  );
-
-function listFor(value: Intentions, { Legacy, PeerName }: WireList): Intentions {
-  if (Legacy !== null) return value;
-  const all = toLegacyIntentions(value.Intentions);
-  // Consul 1.16 silently stops its replication of the intentions table if an intention has
-  // `Permissions`, or if `DataOrigin` is `config`. So its replies have neither.
-  const Intentions = PeerName === null ? all : all.map((one) => ({ ...one, Permissions: null }));
-  return { Intentions, DataOrigin: "legacy" };
-}
+const INTENTIONS_REPLY = answer(
+  { Intentions: RECEIVED, DataOrigin: extension(text()) },
+  {
+    toWire: (value: Intentions) => value,
+    fromWire: (wire): Intentions => ({
+      Intentions: wire.Intentions ?? [],
+      DataOrigin: wire.DataOrigin === "config" ? "config" : "legacy",
+    }),
+  },
+);
 
 type Matches = { readonly Matches: readonly (readonly Intention[])[] };
 
@@ -251,12 +213,12 @@ export const INTENTION = {
   "Intention.Get": query<IntentionGet, Intentions>({
     ...BLOCKING_READ,
     args: getArgs,
-    reply: intentionsAnswer((value) => value),
+    reply: INTENTIONS_REPLY,
   }),
   "Intention.List": query<IntentionList, Intentions>({
     ...BLOCKING_READ,
     args: listArgs,
-    reply: intentionsAnswer(listFor),
+    reply: INTENTIONS_REPLY,
   }),
   /**
    * Returns for each name the intentions that can apply, highest precedence first. The intentions
@@ -268,14 +230,11 @@ export const INTENTION = {
     reply: answer(
       { Matches: list(RECEIVED) },
       {
-        toWire: ({ Matches }: Matches, { Match }: WireFields) => ({
-          Matches: Matches.map((found) =>
-            Match?.WithSamenessGroups === null ? toLegacyIntentions(found) : found,
-          )
-            // Consul's servers reply with nil where nothing matches.
-            .map((found) => (found.length === 0 ? null : found)),
+        toWire: ({ Matches }: Matches) => ({
+          // Consul's servers reply with nil where nothing matches.
+          Matches: Matches.map((found) => (found.length === 0 ? null : found)),
         }),
-        fromWire: ({ Matches }) => ({ Matches: (Matches ?? []).map(received) }),
+        fromWire: ({ Matches }) => ({ Matches: (Matches ?? []).map((found) => found ?? []) }),
       },
     ),
   }),

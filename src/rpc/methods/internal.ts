@@ -1,5 +1,4 @@
 /** Internal: dumps of the catalog for the web UI, user events, and the gossip keyring. */
-import { runSteps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
 import {
@@ -19,7 +18,6 @@ import {
   ManualVirtualIpsResult,
   msgpackCodec,
   NodeInfo,
-  overviewOf,
   struct,
   summarizeCatalog,
   text,
@@ -160,18 +158,11 @@ export const INTERNAL = {
       return { value: summarizeCatalog(value.Dump), meta };
     },
   }),
-  /**
-   * Counts the nodes, services and checks by their health. Consul has had this method since version
-   * 1.11.
-   */
+  /** Counts the nodes, services and checks by their health. */
   "Internal.CatalogOverview": query<QueryOptions, CatalogOverview>({
     ...BLOCKING_READ,
     args: PLAIN_QUERY_ARGS,
     reply: answer(CATALOG_OVERVIEW, { toWire: (value) => value, fromWire: (wire) => wire }),
-    fallback: async (call, args) => {
-      const { value, meta } = await call("Internal.NodeDump", nodeDump, { ...args, Filter: "" });
-      return { value: runSteps(overviewOf(value.Dump)), meta };
-    },
   }),
   /** Returns one node with its services and checks. `Dump` is empty for an unknown node. */
   "Internal.NodeInfo": query<NodeQuery, NodeDump>({

@@ -18,38 +18,17 @@ import {
   text,
   type Static,
 } from "../../model/index.ts";
-import { CATALOG } from "./catalog.ts";
-import {
-  answer,
-  listAnswer,
-  PLAIN_QUERY_ARGS,
-  query,
-  queryArgs,
-  type CallSameServer,
-} from "./method.ts";
+import { answer, listAnswer, PLAIN_QUERY_ARGS, query, queryArgs } from "./method.ts";
 import type { QueryOptions } from "./query.ts";
 import { BLOCKING_READ } from "./traits.ts";
 
 type NameQuery = QueryOptions & { readonly ServiceName: string };
 const NAME_ARGS = queryArgs({ ServiceName: text() });
 
-/**
- * Returns an empty list of services with the current index, for servers of Consul 1.8. They know no
- * names beyond those of the catalog.
- */
-async function noServices(call: CallSameServer, args: QueryOptions) {
-  const { meta } = await call("Catalog.ListServices", CATALOG["Catalog.ListServices"], {
-    ...args,
-    NodeMetaFilters: {},
-  });
-  return { value: { Services: [] }, meta };
-}
-
 const upstreams = query<NameQuery, { readonly Services: readonly Static<typeof ServiceName>[] }>({
   ...BLOCKING_READ,
   args: NAME_ARGS,
   reply: listAnswer("Services", ServiceName),
-  fallback: noServices,
 });
 
 type NamesByPeer = {
@@ -89,7 +68,6 @@ export const MESH_TOPOLOGY = {
     ...BLOCKING_READ,
     args: queryArgs({}),
     reply: listAnswer("Services", ImportedService),
-    fallback: noServices,
   }),
   /** The services that each peer reaches through mesh gateways. */
   "Internal.ExportedPeeredServices": query<QueryOptions, NamesByPeer>({
@@ -99,10 +77,6 @@ export const MESH_TOPOLOGY = {
       { Services: map(list(ServiceName)) },
       { toWire: (value) => value, fromWire: ({ Services }) => ({ Services: Services ?? {} }) },
     ),
-    fallback: async (call, args) => ({
-      ...(await noServices(call, args)),
-      value: { Services: {} },
-    }),
   }),
   /** The instances of the gateways of one kind that lead to a service. */
   "Internal.ServiceGateways": query<

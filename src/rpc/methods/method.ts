@@ -74,8 +74,6 @@ export type Method<A, R> = Encoding<A, R> &
 export type Fallback<A, R> = (call: CallSameServer, args: A, server: SameServer) => Promise<R>;
 export interface SameServer {
   readonly datacenter: string;
-  /** Whether the server is known to run Consul 1.8. */
-  readonly isConsul18: boolean;
   /**
    * Calls a gRPC method.
    *

@@ -17,7 +17,6 @@ import {
   failureTolerance,
   KvReplicationState,
   map as messageMap,
-  CONNECT_NATIVE,
   msgpackCodec,
   proto,
   NotifyTest,
@@ -49,10 +48,7 @@ import {
   uint64,
   type ValueOf,
 } from "../../encoding/msgpack/index.ts";
-import { isUnknownMethod } from "../call-failure.ts";
 import { TRANSFER_LEADER } from "../operator-proto.ts";
-import { CATALOG } from "./catalog.ts";
-import { INTERNAL } from "./internal.ts";
 import {
   answerCodec,
   conditionReply,
@@ -262,36 +258,23 @@ export const OPERATOR = {
     isRollcallOnly: true,
     args: DATACENTER_ARGS,
     reply: unconvertedReply(serverStates),
-    fallback: async (call, args, { isConsul18 }) => {
+    fallback: async (call, args) => {
       const configuration = { args: DATACENTER_ARGS, reply: unconvertedReply(raftConfiguration) };
       const health = { args: DATACENTER_ARGS, reply: unconvertedReply(operatorHealth) };
       const raft = await call("Operator.RaftGetConfiguration", configuration, args);
       const states = serverStatesOf(raft, await call("Operator.ServerHealth", health, args));
-      // The two replies above lack the node metadata of the servers. `Operator.AutopilotState` has
-      // it, but exists only since Consul 1.9. With earlier servers, the metadata stays empty.
-      if (isConsul18) return states.map((one) => ({ ...one, Meta: {} }));
+      // The two replies above lack the node metadata of the servers.
       const autopilot = { args: DATACENTER_ARGS, reply: unconvertedReply(autopilotState) };
-      const { Servers } = await call("Operator.AutopilotState", autopilot, args).catch(
-        (error: unknown) => (isUnknownMethod(error) ? autopilotState.zero : Promise.reject(error)),
-      );
+      const { Servers } = await call("Operator.AutopilotState", autopilot, args);
       return states.map((one) => ({ ...one, Meta: Servers?.[one.ID]?.Server.Meta ?? {} }));
     },
   }),
-  /** Counts the nodes, services and instances. Consul has had this method since version 1.14. */
+  /** Counts the nodes, services and instances. */
   "Operator.Usage": query<QueryOptions, { readonly Usage: ServiceUsage }>({
     ...BLOCKING_READ,
     priority: "liveness",
     args: PLAIN_QUERY_ARGS,
     reply: USAGE_REPLY,
-    fallback: async (call, args) => {
-      const nodes = { ...args, NodeMetaFilters: {} };
-      const { value } = await call("Catalog.ListNodes", CATALOG["Catalog.ListNodes"], nodes);
-      const dump = await call("Internal.ServiceDump", INTERNAL["Internal.ServiceDump"], args);
-      const instances = dump.value.Nodes.map(({ Service: { Service, Kind, Connect } }) => {
-        return { name: Service, kind: Connect.Native ? CONNECT_NATIVE : Kind, count: 1 };
-      });
-      return { value: { Usage: usageOf(value.Nodes.length, instances) }, meta: dump.meta };
-    },
   }),
   /** Returns the state of each KV replication. Consul does not have this method. */
   "Operator.Replications": method<DatacenterArgs, readonly KvReplicationState[]>({

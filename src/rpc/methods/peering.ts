@@ -20,7 +20,6 @@ import {
   TrustBundle,
   type MessageType,
 } from "../../model/index.ts";
-import { lacksGrpc } from "../call-failure.ts";
 import {
   answer,
   listAnswer,
@@ -33,7 +32,6 @@ import {
   type Method,
   type SameServer,
 } from "./method.ts";
-import { PREPARED_QUERY } from "./prepared-query.ts";
 import type { Answer, Fields, QueryOptions, Values } from "./query.ts";
 import { BLOCKING_READ, WRITE } from "./traits.ts";
 
@@ -131,18 +129,7 @@ function peeringQuery<F extends Fields, Request extends object, Response extends
         fromWire: ({ Message }) => response.decode(Message ?? NO_BYTES),
       },
     ),
-    fallback: (call, args, server) =>
-      callGrpc(args, server).catch(async (error: unknown) => {
-        if (!lacksGrpc(error)) throw error;
-        // Consul 1.8 has no peerings, so the result is empty. Another query supplies the metadata
-        // and the wait of a blocking query. `PreparedQuery.List` suits that, because it needs no
-        // permission.
-        const other = "PreparedQuery.List";
-        return {
-          value: response.zero,
-          meta: (await call(other, PREPARED_QUERY[other], args)).meta,
-        };
-      }),
+    fallback: (_, args, server) => callGrpc(args, server),
   });
   return { ...method, grpc };
 }

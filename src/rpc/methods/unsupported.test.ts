@@ -1,4 +1,4 @@
-// The replies of a Consul 1.8.7 server on which these features are not used.
+/** Methods of Consul that Rollcall derives from others, or does not have. */
 import { expect, test } from "vitest";
 import { MsgpackReader, MsgpackWriter } from "../../encoding/msgpack/index.ts";
 import { encodeAny, decodeToJson } from "../testkit.ts";
@@ -33,14 +33,9 @@ test.each([["Catalog.ServiceList", {}, { ...META, Services: [{ Name: "consul" }]
 );
 
 test.each([
-  ["ACL.Apply", "ACL support disabled"],
-  ["ACL.GetPolicy", "ACL not found"],
-])("refuses %s: %s", async (name, why) => {
-  await expect(replyTo(name, {})).rejects.toThrow(why);
-});
-
-test.each([
   ["KVS.Bar", "rpc: can't find method KVS.Bar"],
+  // The API of legacy tokens is gone, as in Consul.
+  ["ACL.Apply", "rpc: can't find method ACL.Apply"],
   ["Foo.Bar", "rpc: can't find service Foo.Bar"],
   ["KVS.Get.x", "rpc: can't find service KVS.Get.x"],
   ["Catalog.ConnectNodes", "rpc: can't find method Catalog.ConnectNodes"],
@@ -51,6 +46,12 @@ test.each([
   ["__proto__.x", "rpc: can't find service __proto__.x"],
 ])("rejects the unknown method %o", (name, why) => {
   expect(() => serverCodecOf(name)).toThrow(why);
+});
+
+test("refuses a view of Consul's UI", async () => {
+  await expect(replyTo("Internal.ServiceTopology", {})).rejects.toThrow(
+    "use the UI of a Rollcall agent",
+  );
 });
 
 test("a client agent without a certificate can request one, and nothing else", () => {

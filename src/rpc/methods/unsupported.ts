@@ -36,11 +36,6 @@ const refusedMethods = (
   );
 
 export const UNSUPPORTED_METHODS: Readonly<Record<string, ServerCodec>> = {
-  // The API of legacy tokens, which agents of Consul 1.8 still have.
-  ...refusedMethods("ACL support disabled", ["ACL.Apply"], "write"),
-  ...refusedMethods("ACL support disabled", ["ACL.Bootstrap", "ACL.Get", "ACL.List"], "read"),
-  ...refusedMethods("ACL not found", ["ACL.GetPolicy"], "read"),
-
   ...refusedMethods(
     "Rollcall servers do not provide this view of Consul's UI; use the UI of a Rollcall agent",
     ["Internal.GatewayIntentions", "Internal.ServiceTopology"],

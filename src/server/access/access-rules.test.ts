@@ -37,15 +37,11 @@ import { zeroValue } from "../../model/schema/zero-value.ts";
 import { DEFAULT_QUERY, routingOf, type MethodName, type Methods } from "../../rpc/index.ts";
 import { requestFor, serviceUri, TRUST_DOMAIN } from "../ca/testkit.ts";
 import { kvs, registration } from "../endpoints/testkit.ts";
-import {
-  aclCommand,
-  configEntryCommand,
-  federationStateCommand,
-  legacyIntentionCommand,
-} from "../state/index.ts";
+import { aclCommand, configEntryCommand, federationStateCommand } from "../state/index.ts";
 import type { AccessRule } from "./access-rule.ts";
 import { ACCESS_RULES } from "./index.ts";
 import { aclUnderTest, MANAGEMENT_SECRET, type AclUnderTest } from "./testkit.ts";
+import { legacyIntentionCommand } from "../state/legacy/testkit.ts";
 
 /** Everything stored contains it. Requests of callers do not. */
 const MARK = "needs-permission";

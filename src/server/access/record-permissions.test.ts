@@ -18,13 +18,13 @@ import {
 } from "../../model/index.ts";
 import { zeroValue } from "../../model/schema/zero-value.ts";
 import { query, register } from "../endpoints/testkit.ts";
-import { legacyIntentionCommand } from "../state/index.ts";
 import { requireDeregistration } from "./affected-records.ts";
 import { canReadEntry } from "./config-entry.ts";
 import { canReadIntention, requireIntentionWrite } from "./intention.ts";
 import { ACL_CONFIG, aclUnderTest, tokenWith } from "./testkit.ts";
 import { peeringAccess } from "./operator.ts";
 import { readableResults, txnAccessFaults } from "./txn.ts";
+import { legacyIntentionCommand } from "../state/legacy/testkit.ts";
 
 const ID = "9e551011-0000-4000-8000-000000000001";
 const OTHER_ID = "9e551011-0000-4000-8000-000000000002";

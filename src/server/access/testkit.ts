@@ -128,7 +128,6 @@ export async function aclUnderTest(
     logger: noLogger,
     store,
     config,
-    gates: endpoints.gates,
     isPrimary: true,
     apply: async (command) => {
       const result = endpoints.apply(command);

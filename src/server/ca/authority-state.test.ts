@@ -1,7 +1,4 @@
-/**
- * Leaders of Consul 1.8, Consul 1.16 and Rollcall share one key, and none of them replaces the
- * root.
- */
+/** Leaders of Consul and Rollcall share one key, and none of them replaces the root. */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -41,41 +38,26 @@ async function sign(
   return CertPEM.split(/(?<=END CERTIFICATE-----\n)/).map((pem) => new X509Certificate(pem));
 }
 
-describe.each([
-  ["1.8", CONSUL_1_8, CONSUL_1_16, true],
-  ["1.16", CONSUL_1_16, CONSUL_1_8, false],
-])("the key of Consul %s", (_, file, otherFile, isLegacy) => {
-  test("is used without a write", async () => {
-    const store = await storeOf(file);
-    const { lastIndex } = store;
-    await authorityUnderTest(store, { hasLegacyServers: () => isLegacy }).authority.initialize();
-    expect(store.lastIndex).toBe(lastIndex);
-  });
-
-  test("moves to the ID of the other version and back, and still signs for the same root", async () => {
-    const store = await storeOf(file);
-    const [ids, roots] = [idsIn(store), store.view().ca.roots()];
-    let hasLegacy = !isLegacy;
-    const tested = authorityUnderTest(store, { hasLegacyServers: () => hasLegacy });
-    const [leaf] = await sign(tested);
-    expect(leaf?.verify(new X509Certificate(roots[0]?.RootCert ?? "").publicKey)).toBe(true);
-    expect(idsIn(store)).toEqual(idsIn(await storeOf(otherFile)));
-    hasLegacy = isLegacy;
-    await tested.authority.initialize();
-    expect(idsIn(store)).toEqual(ids);
-    expect(store.view().ca.roots()).toEqual(roots);
-  });
+test("uses the key of Consul 1.16 without a write", async () => {
+  const store = await storeOf(CONSUL_1_16);
+  const { lastIndex } = store;
+  await authorityUnderTest(store).authority.initialize();
+  expect(store.lastIndex).toBe(lastIndex);
 });
 
-test("after a rotation, the key has the ID that Consul 1.16 gives it, or that of 1.8 beside such servers", async () => {
-  const expected = { current: "testdata/rotated.bin", legacy: CONSUL_1_8 };
-  for (const [kind, file] of Object.entries(expected)) {
-    const { authority, store } = authorityUnderTest(new Store(), {
-      hasLegacyServers: () => kind === "legacy",
-    });
-    await authority.configure(ROTATION);
-    expect(idsIn(store)).toEqual(idsIn(await storeOf(file)));
-  }
+test("moves a key that Consul 1.8 has stored to today's ID, and still signs for the same root", async () => {
+  const store = await storeOf(CONSUL_1_8);
+  const roots = store.view().ca.roots();
+  const [leaf] = await sign(authorityUnderTest(store));
+  expect(leaf?.verify(new X509Certificate(roots[0]?.RootCert ?? "").publicKey)).toBe(true);
+  expect(idsIn(store)).toEqual(idsIn(await storeOf(CONSUL_1_16)));
+  expect(store.view().ca.roots()).toEqual(roots);
+});
+
+test("after a rotation, the key has the ID that Consul 1.16 gives it", async () => {
+  const { authority, store } = authorityUnderTest(new Store());
+  await authority.configure(ROTATION);
+  expect(idsIn(store)).toEqual(idsIn(await storeOf("testdata/rotated.bin")));
 });
 
 test("a secondary datacenter signs with the intermediate of Consul 1.16, which has no subject, and keeps its records", async () => {

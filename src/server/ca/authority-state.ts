@@ -7,15 +7,14 @@
  * state the private key and its certificate, under an ID that depends on the settings roots the
  * certificates that services trust; one is active
  *
- * Vault has no provider state. The built-in key of the active root has exactly one ID: that of
- * Consul 1.8 while a server of this version can lead, otherwise that of 1.16.
+ * Vault has no provider state. The built-in key of the active root has exactly one ID. A stored key
+ * can have another one, from which `moveKey` moves it.
  */
 import { readRoot, readSigner, type Signer } from "../../mesh/ca/index.ts";
 import { trustDomainOf } from "../../mesh/csr/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   createUuid,
-  legacyProviderIdOf,
   oncePer,
   providerIdOf,
   ZERO_PROVIDER_STATE,
@@ -40,8 +39,6 @@ export interface AuthorityStateOptions {
   readonly logger: Logger;
   readonly store: Store;
   readonly isPrimary: boolean;
-  /** Returns whether a server of Consul 1.8 can become the leader. */
-  readonly hasLegacyServers: () => boolean;
   /** The provider in the agent's files, which apply until there is a root. */
   readonly initialProvider: string;
   /** The settings in the agent's files, by their names in the API. */
@@ -117,8 +114,7 @@ export class AuthorityState {
   }
 
   providerId(settings: CaSettings): string {
-    const { isPrimary, hasLegacyServers } = this.#options;
-    return (hasLegacyServers() ? legacyProviderIdOf : providerIdOf)(settings, isPrimary);
+    return providerIdOf(settings, this.#options.isPrimary);
   }
 
   /** Runs a change after all earlier ones: each consists of several commands. */
@@ -133,7 +129,7 @@ export class AuthorityState {
     return providerIdOf(settings, true) === providerIdOf(this.settings, true) ? key : undefined;
   }
 
-  /** Moves the key to the ID that the settings and the servers require. */
+  /** Moves the key to the ID that the settings require. */
   async moveKey(): Promise<void> {
     const { key } = this;
     if (key === undefined) return;
@@ -214,21 +210,18 @@ export class AuthorityState {
    * @param next is stored with them
    */
   async setRoots(roots: readonly CaRoot[], next?: CaConfiguration): Promise<void> {
-    const { store, apply, hasLegacyServers } = this.#options;
-    const index = store.indexes.index(indexRow.caRoots);
-    const hasChanged = !isEqual(roots, this.roots);
-    // Consul 1.8 and 1.16 give the configuration different indexes if one command sets both the
-    // roots and the configuration. So there are two commands while a server of Consul 1.8 can lead.
-    const isAtomic = hasChanged && next !== undefined && !hasLegacyServers();
-    if (hasChanged) {
-      const { ModifyIndex } = this.configuration;
-      const command = isAtomic
-        ? caCommand.setRootsAndConfiguration(roots, index, { ...next, ModifyIndex })
-        : caCommand.setRoots(roots, index);
-      const isApplied = await apply(command);
-      if (isApplied !== true) throw refused("could not atomically update roots and config");
+    if (isEqual(roots, this.roots)) {
+      if (next !== undefined) await this.setConfiguration({ ...next, ModifyIndex: 0 });
+      return;
     }
-    if (next !== undefined && !isAtomic) await this.setConfiguration({ ...next, ModifyIndex: 0 });
+    const { store, apply } = this.#options;
+    const index = store.indexes.index(indexRow.caRoots);
+    const { ModifyIndex } = this.configuration;
+    const command = next
+      ? caCommand.setRootsAndConfiguration(roots, index, { ...next, ModifyIndex })
+      : caCommand.setRoots(roots, index);
+    const isApplied = await apply(command);
+    if (isApplied !== true) throw refused("could not atomically update roots and config");
   }
 
   async nextSerial(): Promise<number> {

@@ -72,10 +72,7 @@ export class BuiltInProvider implements CaProvider {
   /** Stores the operator's key and root, or creates them. */
   async createRoot(): Promise<string> {
     const [state, settings] = [this.#state, this.#settings];
-    // During a rotation, the ID that Consul 1.8 derives from the settings can equal the ID of the
-    // previous key, which must stay until the root is replaced. So the new key gets the ID of
-    // Consul 1.16.
-    const ID = state.activeRoot ? providerIdOf(settings, true) : state.providerId(settings);
+    const ID = state.providerId(settings);
     const PrivateKey = settings.privateKey || (await this.#createKey());
     const privateKey = readPrivateKey(PrivateKey);
     if (privateKey === undefined) throw invalid(`error parsing private key: ${NO_SUPPORTED_KEY}`);

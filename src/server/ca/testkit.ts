@@ -24,7 +24,6 @@ export function authorityUnderTest(
     datacenter: "dc1",
     domain: "consul.",
     primary: undefined,
-    hasLegacyServers: () => false,
     initialProvider: "consul",
     // Consul stores unknown settings too.
     initialConfig: { ClusterID: CLUSTER_ID, Comment: "needs-permission" },

@@ -12,7 +12,7 @@ import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import {
   NAME_RULE,
   newId,
-  reportMissing,
+  missingRecord,
   requireLookupId,
   requireTemplateSupport,
 } from "./acl-id.ts";
@@ -53,10 +53,7 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
   },
   "ACL.AuthMethodDelete": async (context, { AuthMethodName }) => {
     const method = context.store.view().acl.authMethod(AuthMethodName);
-    if (method === undefined) {
-      reportMissing(context, "auth method");
-      return true;
-    }
+    if (method === undefined) throw missingRecord("auth method");
     const name = method.Name.toLowerCase();
     const { acl } = context.store.view();
     const tokens = acl.tokens().filter(({ AuthMethod }) => AuthMethod.toLowerCase() === name);
@@ -92,8 +89,9 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
   "ACL.BindingRuleDelete": async (context, { BindingRuleID }) => {
     requireLookupId(BindingRuleID, "binding rule");
     if (context.store.view().acl.bindingRule(BindingRuleID) === undefined) {
-      reportMissing(context, "binding rule");
-    } else valueOf(await context.apply(aclCommand.deleteBindingRules(BindingRuleID)));
+      throw missingRecord("binding rule");
+    }
+    valueOf(await context.apply(aclCommand.deleteBindingRules(BindingRuleID)));
     return true;
   },
 };

@@ -25,16 +25,9 @@ export function requireLookupId(id: string, noun: string, prefix = ""): void {
   if (fault !== undefined) throw refused(`${prefix}failed acl ${noun} lookup: ${fault}`);
 }
 
-/**
- * Throws Consul's error for an ACL record that does not exist. Does nothing while the cluster may
- * have servers of Consul 1.8, whose reads return no record and whose deletes succeed.
- *
- * @throws {RollcallError} `request/forbidden`
- */
-export function reportMissing({ gates }: EndpointContext, noun: string): void {
-  if (!gates.isOpen("ACLs of Consul 1.16")) return;
-  throw new RollcallError("request/forbidden", `${noun} does not exist: ACL not found`);
-}
+/** Returns Consul's error for an ACL record that does not exist. */
+export const missingRecord = (noun: string): RollcallError =>
+  new RollcallError("request/forbidden", `${noun} does not exist: ACL not found`);
 
 /**
  * Refuses templated policies while any server does not support them.

@@ -53,7 +53,7 @@ export const aclLoginHandlers: Pick<
       );
     }
     const ids = { AccessorID: "", SecretID: BootstrapSecret };
-    const token = managementToken(context.gates, {
+    const token = managementToken({
       Description: "Bootstrap Token (Global Management)",
       ...newTokenIds(context, store.view().acl, ids),
       CreateTime: timeAt(platform.clock.wallMs()),
@@ -203,18 +203,13 @@ async function createLoginToken(
   return context.store.view().acl.token(token.AccessorID) ?? token;
 }
 
-/**
- * Returns a token with all permissions. Consul 1.8 gives it a type, which makes it visible in the
- * API of legacy tokens.
- */
+/** Returns a token with all permissions. */
 export function managementToken(
-  gates: EndpointContext["gates"],
   identity: Pick<AclToken, "AccessorID" | "SecretID" | "CreateTime" | "Description">,
 ): AclToken {
   const token: AclToken = {
     ...ZERO_TOKEN,
     ...identity,
-    Type: gates.isOpen("ACLs of Consul 1.16") ? "" : "management",
     Policies: [{ ID: GLOBAL_MANAGEMENT_ID, Name: "global-management" }],
   };
   return { ...token, Hash: tokenHash(token) };

@@ -8,7 +8,7 @@ import {
   type AclPolicyListStub,
 } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { findUpdated, newId, reportMissing, requireLookupId, type RecordLookup } from "./acl-id.ts";
+import { findUpdated, newId, missingRecord, requireLookupId, type RecordLookup } from "./acl-id.ts";
 import { findAll, policyLookup } from "./acl-links.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
@@ -49,10 +49,7 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
   "ACL.PolicyDelete": async (context, { PolicyID }) => {
     requireLookupId(PolicyID, "policy");
     const policy = context.store.view().acl.policy(PolicyID);
-    if (policy === undefined) {
-      reportMissing(context, "policy");
-      return "";
-    }
+    if (policy === undefined) throw missingRecord("policy");
     const name = BUILT_IN_POLICIES.get(policy.ID);
     if (name !== undefined) {
       throw refused(`Delete operation not permitted on the builtin ${name} policy`);

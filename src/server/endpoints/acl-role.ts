@@ -1,7 +1,7 @@
 /** ACL.Role*: roles, which are sets of policies and identities that tokens share. */
 import { roleHash } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { findUpdated, newId, reportMissing, requireLookupId } from "./acl-id.ts";
+import { findUpdated, newId, missingRecord, requireLookupId } from "./acl-id.ts";
 import { checkedIdentities, findAll, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -50,10 +50,7 @@ export const aclRoleHandlers: Omit<Handlers<"ACL.Role">, "ACL.RoleResolve"> = {
   "ACL.RoleDelete": async (context, { RoleID }) => {
     requireLookupId(RoleID, "role");
     const role = context.store.view().acl.role(RoleID);
-    if (role === undefined) {
-      reportMissing(context, "role");
-      return "";
-    }
+    if (role === undefined) throw missingRecord("role");
     valueOf(await context.apply(aclCommand.deleteRoles(role.ID)));
     return role.Name;
   },

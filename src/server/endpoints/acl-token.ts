@@ -12,7 +12,7 @@ import {
 } from "../../model/index.ts";
 import { digestOfLinks, type TokenListQuery, type TokenQuery } from "../../rpc/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
-import { reportMissing, requireLookupId } from "./acl-id.ts";
+import { missingRecord, requireLookupId } from "./acl-id.ts";
 import { findAll } from "./acl-links.ts";
 import { requireDeletable, tokenToWrite } from "./acl-token-write.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
@@ -109,8 +109,7 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> = {
     if (isByAccessor && args.MinQueryIndex > 0) await authorize();
     const { Token } = answer.value;
     if (Token === null || isExpired(Token, context.platform.clock.wallMs())) {
-      reportMissing(context, "token");
-      return { ...answer, value: { ...answer.value, Token: null } };
+      throw missingRecord("token");
     }
     // The secret also permits reading the roles and policies, so this reply reveals nothing more.
     if (!isByAccessor && args.LinksDigest !== undefined && args.Expanded !== true) {
@@ -152,8 +151,7 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> = {
     requireLookupId(AccessorID, "token");
     const source = context.store.view().acl.token(AccessorID);
     if (source === undefined || isExpired(source, context.platform.clock.wallMs())) {
-      reportMissing(context, "token");
-      throw tokenNotFound();
+      throw missingRecord("token");
     }
     if (source.AuthMethod !== "") {
       throw refused("Cannot clone a token created from an auth method");
@@ -180,11 +178,9 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> = {
     const { accessor } = await aclOf(context).tokens.resolve(Token);
     requireDeletable(TokenID, accessor);
     const token = context.store.view().acl.token(TokenID);
-    if (token === undefined) reportMissing(context, "token");
-    else {
-      await markSecrets(markWriterOf(context), [token]);
-      valueOf(await context.apply(aclCommand.deleteTokens(TokenID)));
-    }
+    if (token === undefined) throw missingRecord("token");
+    await markSecrets(markWriterOf(context), [token]);
+    valueOf(await context.apply(aclCommand.deleteTokens(TokenID)));
     return TokenID;
   },
 };

@@ -163,17 +163,6 @@ test("the merge gives a transparent proxy the upstreams that only config entries
   });
 });
 
-test("refuses what a server of Consul 1.8 in the cluster does not know", async () => {
-  const endpoints = server();
-  endpoints.others.consulServer = "n2";
-  await expect(put(endpoints, { Kind: "mesh" })).rejects.toThrow(
-    "Server n2 runs Consul 1.8, which does not support mesh",
-  );
-  expect(await put(endpoints, DEFAULTS)).toBe(true);
-  endpoints.others.consulServer = undefined;
-  expect(await put(endpoints, { Kind: "mesh" })).toBe(true);
-});
-
 test("does not convert the name in a request again for each entry or service of a gateway", async () => {
   const endpoints = server();
   const Services = Array.from({ length: 100 }, (_, at) => ({ Name: `s${at}` }));

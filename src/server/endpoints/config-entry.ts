@@ -4,7 +4,6 @@
  */
 import {
   extensionsOfEntry,
-  KINDS_OF_CONSUL_1_8,
   normalizeConfigEntry,
   parseBootstrapEntries,
   requireValidEntryChange,
@@ -22,7 +21,6 @@ import {
   sameRecord,
   type ConfigEntry,
   type ConfigEntryKind,
-  type ServiceIntentions,
 } from "../../model/index.ts";
 import { onThreads, type Logger } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
@@ -32,7 +30,7 @@ import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts"
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { caOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
-import { writeLegacyEntry } from "./legacy-intention-writes.ts";
+import { migrateIntentionsNow } from "./legacy-intention-migration.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
 
 const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => caller);
@@ -44,11 +42,17 @@ const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => 
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.configEntries),
 };
-const INTENTIONS = "service-intentions";
-const indexOf = (kind: string): ((indexes: IndexView) => number) =>
-  kind === INTENTIONS
-    ? (indexes) => indexes.index(indexRow.intentions, indexRow.configEntries)
-    : RESULT.index;
+
+/** The kinds that `ConfigEntry.ListAll` returns if the request names none, as in Consul. */
+const DEFAULT_LISTED_KINDS: readonly string[] = [
+  "service-defaults",
+  "proxy-defaults",
+  "service-router",
+  "service-splitter",
+  "service-resolver",
+  "ingress-gateway",
+  "terminating-gateway",
+];
 
 type Op = Methods["ConfigEntry.Apply" | "ConfigEntry.Delete"]["args"]["Op"];
 type WriteContext = Pick<EndpointContext, "apply" | "gates" | "platform" | "store">;
@@ -74,16 +78,11 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       xds.requireAuthorizationForConsul(extensions);
     }
 
+    if (entry.Kind === "service-intentions") await migrateIntentionsNow(context);
     const { configEntries } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
     if (isDeleted && known === undefined) return true;
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
-    if (entry.Kind === INTENTIONS && context.store.view().intentions.origin === "legacy") {
-      if (op === "upsert-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
-      const intentions = entry as ServiceIntentions;
-      await writeLegacyEntry(context, isDeleted ? { ...intentions, Sources: null } : intentions);
-      return true;
-    }
 
     // Refuse to change the upper and lower case of a terminating gateway's name. Consul's servers
     // would disagree on the gateway's virtual IPs, because their snapshots lose the earlier
@@ -96,11 +95,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     const next = isDeleted ? undefined : asStored(context, entry);
     // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected
     // index.
-    if (
-      known !== undefined &&
-      next?.Hash &&
-      sameRecord(known, entryOfRecord(recordOfEntry(next)))
-    ) {
+    if (known && next && sameRecord(known, entryOfRecord(recordOfEntry(next)))) {
       return true;
     }
 
@@ -129,7 +124,7 @@ export async function createBootstrapEntries(
   let pending = parseBootstrapEntries(blocks);
   for (const entry of pending) {
     const stored = storedOf(entry) ?? entry;
-    // `Hash` is that of the entry as it was written, but Consul 1.8 stores none.
+    // `Hash` is that of the entry as it was written, but a stored entry can lack it.
     if ([stored.Hash, configEntryHash(stored)].includes(configEntryHash(entry))) continue;
     context.logger.warn(
       'An entry in config_entries.bootstrap differs from the stored one and has no effect; apply it with "rollcall config write"',
@@ -172,7 +167,7 @@ async function requireValidChange(
 }
 
 /**
- * Returns the entry with its hash, unless a server would drop that.
+ * Returns the entry with its hash.
  *
  * @throws {RollcallError} `request/refused` if a server of Consul would stop, or drop a part of the
  *   entry
@@ -180,10 +175,7 @@ async function requireValidChange(
 function asStored({ gates }: WriteContext, entry: ConfigEntry): ConfigEntry {
   const fault = faultBesideConsul(gates, entry);
   if (fault !== undefined) throw refused(fault);
-  // An entry gets a hash only if both gates are open, because a server of Consul 1.8 can return
-  // while the gate "system metadata" is closed.
-  const hasHash = gates.isOpen("config entries of Consul 1.16") && gates.isOpen("system metadata");
-  return { ...entry, Hash: hasHash ? configEntryHash(entry) : 0n };
+  return { ...entry, Hash: configEntryHash(entry) };
 }
 
 /**
@@ -208,7 +200,7 @@ function requireKind(kind: string): ConfigEntryKind {
 }
 
 const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]) => {
-  const { Name, Datacenter, EvaluateInDatacenter } = args;
+  const { Name, EvaluateInDatacenter } = args;
   const { OverrideProtocol, OverrideConnectTimeout, OverrideMeshGateway } = args;
   const overrides = {
     protocol: OverrideProtocol.toLowerCase(),
@@ -216,20 +208,12 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
     meshGatewayMode: OverrideMeshGateway.Mode,
   };
   const overrideKeys = Object.values(overrides).map(String);
-  const legacyDatacenter = args.EvaluateInPartition === null ? Datacenter : undefined;
   return {
-    cacheKey: cacheKeyOf(
-      "DiscoveryChain.Get",
-      Name,
-      EvaluateInDatacenter,
-      legacyDatacenter ?? "",
-      ...overrideKeys,
-    ),
+    cacheKey: cacheKeyOf("DiscoveryChain.Get", Name, EvaluateInDatacenter, ...overrideKeys),
     evaluate: (view) => {
       const request = {
         service: Name,
         datacenter: EvaluateInDatacenter,
-        legacyDatacenter,
         trustDomain: view.ca.publicRoots().TrustDomain,
         overrides,
       };
@@ -258,7 +242,7 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
     return {
       cacheKey: cacheKeyOf("ConfigEntry.Get", kind, Name),
       evaluate: ({ configEntries }) => ({ Entry: configEntries.find(kind, Name) ?? null }),
-      index: indexOf(kind),
+      ...RESULT,
     };
   }),
   "ConfigEntry.List": queryHandler(({ Kind, Filter }, caller) => {
@@ -275,17 +259,13 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
           kind === undefined ? configEntries.stored() : configEntries.list(kind).filter(matches),
       }),
       ...RESULT,
-      index: indexOf(Kind),
     };
   }),
-  /**
-   * Lists the stored entries. Omits the entries that are derived from the intentions table of
-   * Consul 1.8.
-   */
+  /** Lists the stored entries of several kinds. */
   "ConfigEntry.ListAll": queryHandler(({ Kinds }) => ({
     cacheKey: cacheKeyOf("ConfigEntry.ListAll", ...(Kinds ?? [])),
     evaluate: ({ configEntries }) => {
-      const wanted = new Set(Kinds?.length ? Kinds : KINDS_OF_CONSUL_1_8);
+      const wanted = new Set(Kinds?.length ? Kinds : DEFAULT_LISTED_KINDS);
       return { Entries: configEntries.stored().filter(({ Kind }) => wanted.has(Kind)) };
     },
     ...RESULT,
@@ -311,12 +291,7 @@ export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryC
   "DiscoveryChain.Get": async (context, args, signal) => {
     await caOf(context).created();
     if (args.Name === "") throw refused("Must provide service name");
-    const { datacenter } = context;
-    const EvaluateInDatacenter = args.EvaluateInDatacenter || datacenter;
-    return discoveryChain(
-      context,
-      { ...args, Datacenter: datacenter, EvaluateInDatacenter },
-      signal,
-    );
+    const EvaluateInDatacenter = args.EvaluateInDatacenter || context.datacenter;
+    return discoveryChain(context, { ...args, EvaluateInDatacenter }, signal);
   },
 };

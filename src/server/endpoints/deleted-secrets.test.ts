@@ -37,7 +37,6 @@ async function createCluster() {
     platform: acl.platform,
     logger: noLogger,
     store,
-    gates: acl.gates,
     isPrimary: true,
     apply: async (command: Command): Promise<void> => {
       const result =
@@ -68,7 +67,6 @@ async function createCluster() {
       using _ = new TokenMaintenance({
         ...options,
         temporaryMarksMax: SERVER_RULES.temporaryMarksMax,
-        createInitialAcls: () => Promise.resolve(),
       });
       await acl.platform.clock.run(durationMs);
     },
@@ -150,8 +148,7 @@ test("the logout of a workload costs only one write", async () => {
 
 test("a mark invalidates no cached result of the service mesh", async () => {
   const cluster = await createCluster();
-  const read = () =>
-    cluster.store.read("mesh", (view) => [view.intentions.all(), view.hasSystemMetadata()]);
+  const read = () => cluster.store.read("mesh", (view) => [view.intentions.all()]);
   await cluster.addToken({});
   const before = read();
   await deleteToken(cluster);
@@ -160,15 +157,12 @@ test("a mark invalidates no cached result of the service mesh", async () => {
 
 test("a cached result follows the system metadata that it has read", () => {
   const store = new Store();
-  const read = () => [
-    ...store.read("value", (view) => [view.systemMetadata("a")]).value,
-    ...store.read("any", (view) => [view.hasSystemMetadata()]).value,
-  ];
-  expect(read()).toEqual([undefined, false]);
+  const read = () => store.read("value", (view) => [view.systemMetadata("a")]).value;
+  expect(read()).toEqual([undefined]);
   store.apply(1, systemMetadataCommand("A", "1"));
-  expect(read()).toEqual(["1", true]);
+  expect(read()).toEqual(["1"]);
   store.apply(2, deleteSystemMetadataCommand("A"));
-  expect(read()).toEqual([undefined, false]);
+  expect(read()).toEqual([undefined]);
 });
 
 test("10,000 later deletions displace only temporary marks", { tags: "ci" }, async () => {

@@ -13,7 +13,6 @@
  */
 import { createHash } from "node:crypto";
 import { GLOBAL_MANAGEMENT_ID, type AclToken, type Command } from "../../model/index.ts";
-import type { Gates } from "../gates/feature-gates.ts";
 import {
   deleteSystemMetadataCommand,
   systemMetadataCommand,
@@ -31,21 +30,19 @@ const TEMPORARY = "temporary";
 const CONCURRENT_WRITES = 64;
 
 /** The descriptions of the initial management token: the current one, and one in stored data. */
-export const INITIAL_TOKEN_DESCRIPTIONS = ["Initial Management Token", "Master Token"] as const;
+const INITIAL_TOKEN_DESCRIPTIONS = ["Initial Management Token", "Master Token"] as const;
 
 export const isDescribedAsInitial = ({ Description }: AclToken): boolean =>
   INITIAL_TOKEN_DESCRIPTIONS.some((text) => text === Description);
 
 interface MarkWriter {
   readonly store: Store;
-  readonly gates: Gates;
   /** Commits a command through Raft, and throws if it is refused. */
   readonly apply: (command: Command) => Promise<void>;
 }
 
-export const markWriterOf = ({ store, gates, apply }: EndpointContext): MarkWriter => ({
+export const markWriterOf = ({ store, apply }: EndpointContext): MarkWriter => ({
   store,
-  gates,
   apply: async (command) => void valueOf(await apply(command)),
 });
 
@@ -94,8 +91,6 @@ function isManagementToken(acl: AclView, token: AclToken): boolean {
 type Mark = readonly [secret: string, value: string];
 
 async function writeMarks(writer: MarkWriter, marks: readonly Mark[]): Promise<void> {
-  // Consul 1.8 has no system metadata.
-  if (!writer.gates.isOpen("ACLs of Consul 1.16")) return;
   const view = writer.store.view();
   const commands = marks.flatMap(([secret, value]) => {
     const key = keyOf(secret);

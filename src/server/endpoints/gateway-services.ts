@@ -62,18 +62,11 @@ export const destinationNames = (view: ReadView): readonly string[] =>
  */
 function isCovered(view: ReadView, wildcard: GatewayService, name: string): boolean {
   if (name === CONSUL_SERVICE) return false;
-  const typical = view.instances(name).filter(({ Service }) => Service.Kind === "");
-  const isInMesh = (): boolean => view.meshInstances(name).length > 0;
-  // While a server of Consul 1.8 is in the cluster, there is no system metadata, and all servers
-  // apply the rules of that version.
-  const isLegacy = !view.hasSystemMetadata();
   if (wildcard.GatewayKind === "ingress-gateway") {
-    return (
-      (isLegacy ? typical.length > 0 : isInMesh()) &&
-      protocolOf(view.configEntries.find, name) === wildcard.Protocol
-    );
+    const isInMesh = view.meshInstances(name).length > 0;
+    return isInMesh && protocolOf(view.configEntries.find, name) === wildcard.Protocol;
   }
-  if (isLegacy) return typical.length > 0 && !isInMesh();
+  const typical = view.instances(name).filter(({ Service }) => Service.Kind === "");
   return typical.some(({ Service }) => !Service.Connect.Native) || isDestination(view, name);
 }
 

@@ -12,6 +12,7 @@ import {
   type KeyVersion,
   type StateChange,
   type TxnOp,
+  ZERO_INTENTION,
 } from "../../model/index.ts";
 import { measureHeap } from "../../platform/testkit.ts";
 import { finishMigrationCommand, Store } from "../state/index.ts";
@@ -24,6 +25,7 @@ import {
   session,
   type EndpointsUnderTest,
 } from "./testkit.ts";
+import { legacyIntentionCommand } from "../state/legacy/testkit.ts";
 
 const pageOf = async ({ delegate }: EndpointsUnderTest, filter: Partial<HistoryFilter> = {}) =>
   (await delegate.call("Internal.RecentChanges", query({ ...ALL_CHANGES, ...filter }))).value;
@@ -238,13 +240,12 @@ test("records config entries and intentions with their previous JSON", async () 
   ]);
 });
 
-test("an intention in the table of Consul 1.8 has no previous value", async () => {
+test("an intention in the legacy table has no previous value", async () => {
   const server = endpointsUnderTest();
-  await writeEntry(server, {
-    Kind: "service-intentions",
-    Name: "db",
-    Sources: [{ Name: "web", Action: "deny" }],
-  });
+  const names = { SourceName: "web", DestinationName: "db" };
+  server.apply(
+    legacyIntentionCommand("create", { ...ZERO_INTENTION, ...names, ID: "a", Action: "deny" }),
+  );
   expect(await changesOf(server, { HasValues: true })).toMatchObject([
     { Action: "changed", Name: "db", Output: "web: none → deny", Withheld: "not-kept" },
   ]);

@@ -18,7 +18,6 @@ export type {
 export { valueOf } from "./handler.ts";
 export { InstanceJoin } from "./instance-join.ts";
 export { migrateIntentions } from "./legacy-intention-migration.ts";
-export { deleteMigratedEntries } from "./legacy-intention-writes.ts";
 export { localDelegate } from "./local-delegate.ts";
 export { LockFences, type AcceptsFence } from "./lock-fences.ts";
 export { LockQueues } from "./lock-queues.ts";
@@ -26,7 +25,6 @@ export { MissedRestores } from "./missed-restores.ts";
 export { ServiceFeeds } from "./service-feeds.ts";
 export { TimerBuckets } from "./timer-buckets.ts";
 export {
-  INITIAL_TOKEN_DESCRIPTIONS,
   isDescribedAsInitial,
   isSecretMarked,
   markSecretPermanently,

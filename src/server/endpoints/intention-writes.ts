@@ -19,7 +19,6 @@ import {
   configEntryHash,
   foldCase,
   hasKeys,
-  legacyIdOf,
   requireLocalScope,
   requiresJwt,
   sameRecord,
@@ -75,18 +74,9 @@ export async function writeIntention(context: Context, args: Args): Promise<stri
   return given.ID;
 }
 
-async function create(
-  context: Context,
-  { Intention: given, IsLegacyCaller }: Args,
-): Promise<string> {
+async function create(context: Context, { Intention: given }: Args): Promise<string> {
   if (given.ID !== "") throw refused("ID must be empty when creating a new intention");
   const { intentions } = context.store.view();
-  const known = intentions.findExact(given);
-  const hasIds = intentions.entry(given.DestinationName)?.Sources?.[0]?.LegacyID !== "";
-  if (IsLegacyCaller === true && known === undefined && (!hasIds || given.Permissions?.length)) {
-    await writeByName(context, "upsert", given);
-    return legacyIdOf(given);
-  }
   const ID = newId(context, (id) => intentions.entryWithId(id) !== undefined);
   const Value = sourceWithId(context, { ...given, ID });
   await mutate(context, "create", {
@@ -97,10 +87,7 @@ async function create(
   return ID;
 }
 
-async function writeById(
-  context: Context,
-  { Op, Intention: given, IsLegacyCaller }: Args,
-): Promise<void> {
+async function writeById(context: Context, { Op, Intention: given }: Args): Promise<void> {
   const { ID } = given;
   const { intentions } = context.store.view();
   const fault = validateUuidPrefix(ID);
@@ -113,24 +100,13 @@ async function writeById(
       `Cannot ${Op === "delete" ? "delete" : "modify"} non-existent intention: '${ID}'`,
     );
   }
-  const isStoredId = intentions.entryWithId(ID) !== undefined;
-  if (Op === "delete") {
-    return isStoredId
-      ? mutate(context, Op, { ...NO_MUTATION, ID })
-      : writeByName(context, Op, known);
-  }
+  if (Op === "delete") return mutate(context, Op, { ...NO_MUTATION, ID });
   if (known.DestinationName !== given.DestinationName) {
     throw refused(
       "Cannot modify Destination partition/namespace/name for an intention once it exists.",
     );
   }
-  if (isStoredId && !(IsLegacyCaller === true && given.Permissions?.length)) {
-    return mutate(context, "update", { ...NO_MUTATION, ID, Value: sourceWithId(context, given) });
-  }
-  if (known.SourceName !== given.SourceName) {
-    throw refused("Cannot modify the source of this intention: delete it, and create another one");
-  }
-  return writeByName(context, "upsert", given);
+  return mutate(context, "update", { ...NO_MUTATION, ID, Value: sourceWithId(context, given) });
 }
 
 function sourceWithId({ platform, store }: Context, given: Intention): SourceIntention {

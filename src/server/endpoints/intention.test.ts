@@ -6,7 +6,7 @@ import {
   type ServiceIntentions,
 } from "../../model/index.ts";
 import type { Instant } from "../../platform/index.ts";
-import { encodeCommand, finishMigrationCommand, legacyIntentionsCommand } from "../state/index.ts";
+import { finishMigrationCommand } from "../state/index.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
 
 const UNKNOWN = "11111111-2222-3333-4444-555555555555";
@@ -70,7 +70,7 @@ test.each<[Op, Partial<Intention>, string]>([
     `Cannot modify non-existent intention: '${UNKNOWN}'`,
   ],
   ["delete", { ID: UNKNOWN }, `Cannot delete non-existent intention: '${UNKNOWN}'`],
-  ["delete", { ID: "x" }, "failed intention lookup: index error: UUID must be 36 characters"],
+  ["delete", { ID: "x" }, "failed config entry lookup: index error: UUID must be 36 characters"],
 ])("%s %o: %s", async (op, fields, error) => {
   await expect(apply(endpointsUnderTest(), op, fields)).rejects.toThrow(error);
 });
@@ -120,13 +120,6 @@ test("slow writes that wait for each other and are refused run in portions", asy
   slow.mockRestore();
   await clock.until(Promise.all(writes));
   expect(refusedCount).toBe(50);
-});
-
-test("deletes an intention without copying its content into the log", () => {
-  const long = "x".repeat(10_000);
-  const intention = { ...ZERO_INTENTION, ID: UNKNOWN, Description: long, Meta: { long } };
-  const command = legacyIntentionsCommand({ removed: [intention], current: [] });
-  expect(encodeCommand(command).length).toBeLessThan(1000);
 });
 
 function migratedServer(...entries: readonly object[]): Server {
@@ -188,24 +181,11 @@ test("denies a source that Consul has stored twice, in different case, unless bo
   expect([await check(server, "web"), await check(server, "api")]).toEqual([false, true]);
 });
 
-test("an agent of Consul 1.8 creates, changes and deletes intentions by ID in an entry without IDs", async () => {
+test("refuses an intention with an ID in an entry without IDs", async () => {
   const server = migratedServer(entryOf([{ Name: "api", Action: "deny" }]));
-  const Intention = { ...ZERO_INTENTION, ...allow("web", "db", "deny") };
-  await expect(apply(server, "create", Intention)).rejects.toThrow(
+  await expect(apply(server, "create", allow("web", "db"))).rejects.toThrow(
     "cannot use legacy intention API",
   );
-  const ID = await server.delegate.call("Intention.Apply", {
-    Datacenter: "",
-    Op: "create",
-    Intention,
-    IsLegacyCaller: true,
-  });
-  const { value } = await server.delegate.call("Intention.Get", query({ IntentionID: ID }));
-  expect(value.Intentions).toMatchObject([{ ID, SourceName: "web", Action: "deny" }]);
-  await apply(server, "update", { ID, ...allow("web", "db") });
-  expect(await check(server, "web")).toBe(true);
-  await apply(server, "delete", { ID });
-  expect(server.store.view().intentions.all()).toMatchObject([{ SourceName: "api" }]);
 });
 
 test(
@@ -223,8 +203,3 @@ test(
     await expect(write(100, "allow")).rejects.toThrow("limit: intention_rules_size");
   },
 );
-
-test("refuses an intention that would be too large to delete from the table of Consul 1.8", async () => {
-  const large = { ...allow("a", "b"), DefaultAddr: "x".repeat(4_500_000) };
-  await expect(apply(endpointsUnderTest(), "create", large)).rejects.toThrow("limit: command_size");
-});

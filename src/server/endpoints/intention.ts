@@ -3,13 +3,13 @@ import { byPrecedence, decidingIntention } from "../../mesh/intentions/index.ts"
 import { refused } from "../../errors/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import { Intention, validateUuidPrefix, type IntentionOrigin } from "../../model/index.ts";
-import { canReadIntention, requireIntentionWrite } from "../access/index.ts";
+import { canReadIntention } from "../access/index.ts";
 import { indexRow, type IndexView } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { allowsByDefault, type Handlers } from "./handler.ts";
 import { writeIntention } from "./intention-writes.ts";
-import { writeLegacyIntention } from "./legacy-intention-writes.ts";
+import { migrateIntentionsNow } from "./legacy-intention-migration.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
 
 const filters = new FilterCache(Intention, (caller) => caller);
@@ -22,19 +22,12 @@ const RESULT = {
 const OPS: ReadonlySet<string> = new Set(["create", "update", "upsert", "delete"]);
 
 export const intentionHandlers: Handlers<"Intention"> = {
-  "Intention.Apply": (context, args, _, caller) => {
-    const authorizedIndex = context.store.lastIndex;
-    return afterOtherWrites(context, "mesh", () => {
-      // Authorize again, because the writes that ran first can have given the intention another
-      // destination.
-      if (caller !== undefined && context.store.lastIndex !== authorizedIndex) {
-        requireIntentionWrite(caller, args, context.store.view());
-      }
+  "Intention.Apply": (context, args) =>
+    afterOtherWrites(context, "mesh", async () => {
       if (!OPS.has(args.Op)) throw refused(`Invalid Intention operation: ${args.Op}`);
-      const { origin } = context.store.view().intentions;
-      return (origin === "config" ? writeIntention : writeLegacyIntention)(context, args);
-    });
-  },
+      await migrateIntentionsNow(context);
+      return writeIntention(context, args);
+    }),
   "Intention.Get": queryHandler(({ IntentionID, Exact }) => {
     const exact = IntentionID === "" ? Exact : undefined;
     const names = exact ? [exact.SourcePeer, exact.SourceName, exact.DestinationName] : [];

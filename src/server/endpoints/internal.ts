@@ -70,8 +70,6 @@ export const internalHandlers: Handlers<"Internal"> = {
     }
     const invalid = ManualVIPs?.find((ip) => parseIp(ip)?.length !== 4);
     if (invalid !== undefined) throw refused(`${goQuote(invalid)} is not a valid IPv4 address`);
-    // No service has a virtual IP while a server of Consul 1.8 is a member. So this check also
-    // keeps the command below from such a server, which does not know it.
     if (store.view().virtualIp(Name) === undefined) return { Found: false, UnassignedFrom: null };
     const Service = { Peer: "", ServiceName: { Name } };
     const body = { Service, IP: null, ManualIPs: ManualVIPs, CreateIndex: 0, ModifyIndex: 0 };

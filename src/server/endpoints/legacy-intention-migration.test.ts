@@ -1,10 +1,18 @@
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
-import { ZERO_INTENTION, type Command, type Intention } from "../../model/index.ts";
+import { timeAt } from "../../encoding/go/index.ts";
+import { normalizeIntention, precedenceOf } from "../../mesh/intentions/index.ts";
+import {
+  createUuid,
+  withIntentionHash,
+  ZERO_INTENTION,
+  type Command,
+  type Intention,
+} from "../../model/index.ts";
 import { noLogger, pause } from "../../platform/index.ts";
-import { legacyIntentionCommand } from "../state/index.ts";
 import { migrateIntentions } from "./legacy-intention-migration.ts";
 import { endpointsUnderTest, query } from "./testkit.ts";
+import { legacyIntentionCommand } from "../state/legacy/testkit.ts";
 
 const Permissions = [
   {
@@ -16,8 +24,7 @@ const Permissions = [
 
 function serverUnderTest() {
   const server = endpointsUnderTest();
-  const { store, platform, delegate, others } = server;
-  const gates = { isOpen: () => others.consulServer === undefined, blockerOf: () => undefined };
+  const { store, platform, delegate } = server;
   /** @param commandCount after which the leadership is lost */
   const migrate = (commandCount = Infinity) => {
     const apply = async (command: Command) => {
@@ -25,7 +32,7 @@ function serverUnderTest() {
       if (--commandCount < 0) throw new Error("leadership lost");
       return server.apply(command);
     };
-    return migrateIntentions({ store, platform, gates, apply, logger: noLogger });
+    return migrateIntentions({ store, platform, apply, logger: noLogger });
   };
   const write = (
     Op: "create" | "upsert" | "delete",
@@ -42,23 +49,36 @@ function serverUnderTest() {
     } as const;
     return delegate.call("Intention.Apply", { Datacenter: "", Op, Intention });
   };
+  /** Adds a record to the legacy table, and returns its ID. */
+  const seed = (names: string, fields: Partial<Intention> = {}): string => {
+    const [SourceName = "", DestinationName = ""] = names.split(" ");
+    const ID = createUuid(platform.random.bytes(16));
+    const at = timeAt(1_600_000_000_000);
+    const intention = normalizeIntention({
+      ...ZERO_INTENTION,
+      SourceName,
+      DestinationName,
+      Action: "allow",
+    });
+    const Precedence = precedenceOf(SourceName, DestinationName);
+    const record = { ...intention, ID, Precedence, CreatedAt: at, UpdatedAt: at, ...fields };
+    server.apply(legacyIntentionCommand("create", withIntentionHash(record)));
+    return ID;
+  };
   const list = async (Legacy = false) =>
     (await delegate.call("Intention.List", query({ Legacy }))).value;
   const names = async () =>
     (await list()).Intentions.map((one) => `${one.SourceName} ${one.DestinationName}`);
-  return { ...server, clock: platform.clock, migrate, write, list, names };
+  return { ...server, clock: platform.clock, migrate, seed, write, list, names };
 }
 
-test("keeps IDs, times, metadata and hashes, and waits for the last server of Consul 1.8", async () => {
-  const { others, clock, migrate, write, list } = serverUnderTest();
-  await write("create", "web db", { Meta: { a: "b" }, Description: "d" });
-  await write("create", "* db", { Action: "deny" });
-  await write("create", "web *");
+test("keeps IDs, times, metadata and hashes", async () => {
+  const { clock, migrate, seed, list } = serverUnderTest();
+  seed("web db", { Meta: { a: "b" }, Description: "d" });
+  seed("* db", { Action: "deny" });
+  seed("web *");
   const before = await list();
-  others.consulServer = "old";
-  await clock.until(migrate());
-  expect(await list()).toEqual({ ...before, DataOrigin: "legacy" });
-  others.consulServer = undefined;
+  expect(before).toMatchObject({ Intentions: { length: 3 }, DataOrigin: "legacy" });
   await clock.until(migrate());
   const index = expect.any(Number) as number;
   const Intentions = before.Intentions.map((one) => ({
@@ -71,11 +91,11 @@ test("keeps IDs, times, metadata and hashes, and waits for the last server of Co
 });
 
 test("keeps permissions, in an entry that can be changed", async () => {
-  const { delegate, store, clock, migrate, write } = serverUnderTest();
+  const { delegate, store, clock, migrate, seed, write } = serverUnderTest();
   const Entry = decodeConfigEntry('{"Kind":"service-defaults","Name":"api","Protocol":"http"}');
   await delegate.call("ConfigEntry.Apply", { Datacenter: "", Op: "upsert", Entry });
-  await write("upsert", "web api", { Action: "", Permissions, Meta: { a: "1" } });
-  await write("create", "cli api", { Meta: { b: "2" } });
+  seed("web api", { Action: "deny", Permissions, Meta: { a: "1" } });
+  seed("cli api", { Meta: { b: "2" } });
   await clock.until(migrate());
   await write("upsert", "db api");
   expect(store.view().intentions.entry("api")).toMatchObject({
@@ -116,8 +136,8 @@ test("keeps the decisions of a table with namespaces, and with destinations that
 });
 
 test("applies the writes before and during the migration, and ends a blocking query", async () => {
-  const { delegate, others, clock, migrate, write, names } = serverUnderTest();
-  const ID = await write("create", "a db");
+  const { delegate, others, clock, migrate, seed, write, names } = serverUnderTest();
+  const ID = seed("a db");
   const { meta } = await delegate.call("Intention.List", query({}));
   others.commitMs = 50;
   const pending = [
@@ -132,15 +152,29 @@ test("applies the writes before and during the migration, and ends a blocking qu
   expect(after.meta.Index).toBeGreaterThan(meta.Index);
 });
 
-test("a write after an interrupted migration leaves no entry that the next one would keep", async () => {
-  const { store, clock, migrate, write, names } = serverUnderTest();
-  const ID = await write("create", "web a");
-  await write("create", "web b");
+test("a migration removes the entries of an interrupted one whose intentions are gone", async () => {
+  const { apply, store, clock, migrate, seed, names } = serverUnderTest();
+  const ID = seed("web a");
+  seed("web b");
   await expect(clock.until(migrate(1))).rejects.toThrow("leadership lost");
-  expect(store.view().intentions.entries()).toHaveLength(1);
+  expect(store.view().intentions.entries()).toMatchObject([{ Name: "a" }]);
   expect(await names()).toEqual(["web a", "web b"]);
-  await write("delete", "", { ID });
-  expect(store.view().intentions.entries()).toEqual([]);
+  apply(legacyIntentionCommand("delete", { ...ZERO_INTENTION, ID }));
   await clock.until(migrate());
   expect(await names()).toEqual(["web b"]);
 });
+
+test.each(["an intention", "a config entry"])(
+  "a write of %s migrates the table first",
+  async (kind) => {
+    const { delegate, seed, write, list, names } = serverUnderTest();
+    seed("web a");
+    const Entry = decodeConfigEntry(
+      '{"Kind":"service-intentions","Name":"b","Sources":[{"Name":"web","Action":"deny"}]}',
+    );
+    await (kind === "an intention"
+      ? write("upsert", "web b")
+      : delegate.call("ConfigEntry.Apply", { Datacenter: "", Op: "upsert", Entry }));
+    expect([await names(), (await list()).DataOrigin]).toEqual([["web a", "web b"], "config"]);
+  },
+);

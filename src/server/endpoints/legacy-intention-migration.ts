@@ -1,52 +1,72 @@
 /**
- * The migration of a primary datacenter from the intentions table of Consul 1.8 to
- * `service-intentions` entries (Consul: agent/consul/leader_intentions.go). Intentions are read
- * from the table until the last command. Writes wait in the meantime.
+ * The migration of a primary datacenter from the legacy table of intentions to `service-intentions`
+ * entries (Consul: agent/consul/leader_intentions.go). Intentions are read from the table until the
+ * last command. Writes wait in the meantime. A new cluster needs only that last command.
  */
-import { migratedEntriesOf } from "../../mesh/intentions/index.ts";
+import type { Command, ServiceIntentions } from "../../model/index.ts";
 import type { Logger } from "../../platform/index.ts";
-import { configEntryCommand, finishMigrationCommand } from "../state/index.ts";
+import { configEntryCommand, finishMigrationCommand, migratedEntriesOf } from "../state/index.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { valueOf, type EndpointContext } from "./handler.ts";
-import { deleteMigratedEntries } from "./legacy-intention-writes.ts";
 
-type Context = Pick<EndpointContext, "apply" | "gates" | "platform" | "store"> & {
-  readonly logger: Logger;
-};
+type Context = Pick<EndpointContext, "apply" | "platform" | "store">;
+
+/** A new leader answers no calls before the migration, so it proposes this many entries at once. */
+const CONCURRENT_WRITES = 64;
 
 /**
- * Moves all intentions from the old table into config entries. Does nothing if the migration is
- * complete, or if a server cannot store the entries.
+ * Moves all intentions from the legacy table into config entries, and logs the result. Does nothing
+ * after the migration.
  *
  * @throws {RollcallError} if the log does not accept a command; the next attempt starts again
  */
-export async function migrateIntentions(context: Context): Promise<void> {
-  const { store, gates, apply, logger } = context;
-  const isDue = (): boolean =>
-    store.view().intentions.origin === "legacy" && gates.isOpen("service-intentions");
-  if (!isDue()) return;
-  await afterOtherWrites(context, "mesh", async () => {
-    if (!isDue()) return;
-    const table = store.view().intentions.all();
-    await deleteMigratedEntries(context);
-    let sourceCount = 0;
-    for (const entry of migratedEntriesOf(table)) {
-      valueOf(await apply(configEntryCommand("upsert", entry)));
-      sourceCount += entry.Sources?.length ?? 0;
-      if (entry.Sources?.[0]?.LegacyID !== "") continue;
-      logger.warn(
-        "Intentions lose their IDs, because one of them has permissions: use their names",
-        {
-          destination: entry.Name,
-        },
-      );
+export const migrateIntentions = (context: Context & { readonly logger: Logger }): Promise<void> =>
+  afterOtherWrites(context, "mesh", async () => {
+    const { store, logger } = context;
+    const storedCount = store.view().intentions.legacyRecords().length;
+    const entries = await migrateIntentionsNow(context);
+    if (entries === undefined || storedCount === 0) return;
+
+    for (const { Name: destination, Sources } of entries) {
+      if (Sources?.[0]?.LegacyID !== "") continue;
+      const text =
+        "Intentions lose their IDs, because one of them has permissions: use their names";
+      logger.warn(text, { destination });
     }
-    valueOf(await apply(finishMigrationCommand()));
-    if (table.length === 0) return;
+    const migrated = entries.reduce((count, { Sources }) => count + (Sources?.length ?? 0), 0);
     // The dropped intentions never decided about a connection.
-    logger.info("Migrated the intentions to config entries", {
-      migrated: sourceCount,
-      dropped: table.length - sourceCount,
-    });
+    const dropped = storedCount - migrated;
+    logger.info("Migrated the intentions to config entries", { migrated, dropped });
   });
+
+/**
+ * Migrates for a caller that has its turn in the `mesh` queue. Each write of intentions calls this
+ * first, because a leader skips the migration of an empty table while the service mesh is disabled.
+ *
+ * @returns the new entries; undefined if the migration was complete already
+ * @throws {RollcallError} if the log does not accept a command
+ */
+export async function migrateIntentionsNow(
+  context: Context,
+): Promise<readonly ServiceIntentions[] | undefined> {
+  const { intentions } = context.store.view();
+  if (intentions.origin === "config") return undefined;
+
+  // An earlier attempt can have left entries for intentions that were deleted since.
+  const leftovers = intentions.entries().map((entry) => configEntryCommand("delete", entry));
+  const entries = [...migratedEntriesOf(intentions.all())];
+  await applyAll(context, leftovers);
+  await applyAll(
+    context,
+    entries.map((entry) => configEntryCommand("upsert", entry)),
+  );
+  valueOf(await context.apply(finishMigrationCommand()));
+  return entries;
+}
+
+async function applyAll({ apply }: Context, commands: readonly Command[]): Promise<void> {
+  for (let start = 0; start < commands.length; start += CONCURRENT_WRITES) {
+    const batch = commands.slice(start, start + CONCURRENT_WRITES);
+    await Promise.all(batch.map(async (command) => valueOf(await apply(command))));
+  }
 }

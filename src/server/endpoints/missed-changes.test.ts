@@ -7,7 +7,7 @@ import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import { ZERO_POLICY, ZERO_PROXY, ZERO_TOKEN, type Command } from "../../model/index.ts";
 import type { Answer, MethodName } from "../../rpc/index.ts";
 import { aclUnderTest } from "../access/testkit.ts";
-import { caCommand, configEntryCommand, systemMetadataCommand } from "../state/index.ts";
+import { caCommand, configEntryCommand } from "../state/index.ts";
 import { endpointsUnderTest, kvs, query, register, session } from "./testkit.ts";
 
 const writeEntry = (entry: object): Command =>
@@ -69,35 +69,17 @@ test.each<Case>([
     before: [PROXY],
     change: register("N1", { address: "10.0.0.2" }),
   },
-  {
-    title: "the end of the wildcard rules of Consul 1.8",
-    method: "Catalog.GatewayServices",
-    args: { ServiceName: "egress" },
-    before: [
-      PROXY,
-      register("n1", { service: { ID: "web", Service: "web" } }),
-      writeEntry({ Kind: "terminating-gateway", Name: "egress", Services: [{ Name: "*" }] }),
-    ],
-    change: systemMetadataCommand("virtual-ips", "true"),
-  },
   ...(["Health.ConnectNodes", "Catalog.ConnectNodes"] as const).map((method) => ({
     title: "a destination that the wildcard of a gateway begins to cover",
     method,
     args: { ServiceName: "db", ServiceTags: [], NodeMetaFilters: {}, Status: "" },
-    before: [systemMetadataCommand("virtual-ips", "true"), ...GATEWAY_FOR_ALL],
+    before: GATEWAY_FOR_ALL,
     change: writeEntry({
       Kind: "service-defaults",
       Name: "db",
       Destination: { Addresses: ["db.example.com"], Port: 5432 },
     }),
   })),
-  {
-    title: "a gateway that covers a service once the wildcard rules of Consul 1.8 have ended",
-    method: "Catalog.ConnectNodes",
-    args: { ServiceName: "web", ServiceTags: [], NodeMetaFilters: {} },
-    before: [PROXY, register("n1", { service: { ID: "web", Service: "web" } }), ...GATEWAY_FOR_ALL],
-    change: systemMetadataCommand("virtual-ips", "true"),
-  },
   {
     title: "a session that replaces one of another node",
     method: "Session.NodeSessions",

@@ -28,7 +28,6 @@ import {
 import { hasName, readableInstances } from "../access/index.ts";
 import {
   compileQuery,
-  hasExpressions,
   indexRow,
   isTemplate,
   requireQuerySession,
@@ -139,7 +138,6 @@ async function write(
   const query = { ...given, ID };
   if (Op !== "delete") {
     checkLikeStore(context, query);
-    requireKnownExpressions(context, query);
   }
   const body = { Datacenter: context.datacenter, Op, Query: query };
   valueOf(await context.apply({ type: "PreparedQuery", body }), APPLY_FAILED);
@@ -158,14 +156,6 @@ function checkLikeStore({ store }: EndpointContext, query: PreparedQuery): void 
     if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
     throw refused(APPLY_FAILED + error.message);
   }
-}
-
-function requireKnownExpressions({ gates }: EndpointContext, query: PreparedQuery): void {
-  const other = hasExpressions(query) && gates.blockerOf("expressions in query templates");
-  if (!other) return;
-  throw refused(
-    `Templates can contain only variables and match(N) while server ${other} runs an earlier version. Upgrade that server first`,
-  );
 }
 
 function requireExisting({ store }: EndpointContext, id: string): void {

@@ -1,5 +1,5 @@
 /** Which config entries the servers of a cluster can store. */
-import { laterFieldOf, newestFieldOf } from "../../mesh/config-entries/index.ts";
+import { newestFieldOf } from "../../mesh/config-entries/index.ts";
 import type { ConfigEntry } from "../../model/index.ts";
 import type { Gates } from "./feature-gates.ts";
 
@@ -8,9 +8,6 @@ import type { Gates } from "./feature-gates.ts";
  * none would.
  */
 export function faultBesideConsul(gates: Gates, entry: ConfigEntry): string | undefined {
-  const old = gates.blockerOf("config entries of Consul 1.16");
-  const later = old === undefined ? undefined : laterFieldOf(entry);
-  if (later !== undefined) return `Server ${old} runs Consul 1.8, which does not support ${later}`;
   const consul = gates.blockerOf("config entries after Consul 1.16");
   const newest = consul === undefined ? undefined : newestFieldOf(entry);
   return newest && `Server ${consul} runs a version of Consul that may not support ${newest}`;

@@ -1,22 +1,10 @@
-import { assert, expect, test } from "vitest";
-import {
-  PREVIOUS_VERSION,
-  SYSTEM_METADATA,
-  ZERO_INTENTION,
-  type Command,
-  type OpaqueRecord,
-} from "../../model/index.ts";
-import { MsgpackReader } from "../../encoding/msgpack/index.ts";
+import { expect, test } from "vitest";
+import { type Command, type OpaqueRecord } from "../../model/index.ts";
 import { DisposableScope } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
 import { kvs } from "../endpoints/testkit.ts";
 import { FeatureGates, runsRollcall, trackUnprovenServers } from "./feature-gates.ts";
-import {
-  finishMigrationCommand,
-  legacyIntentionCommand,
-  Store,
-  systemMetadataCommand,
-} from "../state/index.ts";
+import { Store } from "../state/index.ts";
 import { storedTable, TABLE_NAMES } from "../state/tables.ts";
 
 const server = (id: string, Version: string, Features = {}, RollcallVersion?: string) =>
@@ -31,92 +19,42 @@ function gatesOf(others: readonly KnownServer[], peerIds: readonly string[] = []
 }
 
 test.each([
-  ["1.8.7", false, false, false],
-  ["1.9.0", true, false, false],
-  ["1.11.1", true, true, false],
-  ["1.11.10", true, true, true],
-  ["2.0.0", true, true, true],
+  ["1.16.4", false, false],
+  ["1.17.0", true, false],
+  ["1.21.10", true, false],
+  ["1.100.0", true, true],
+  ["2.0.0", true, true],
 ])("compares the version %s by its numbers", (version, ...expected) => {
   const { gates } = gatesOf([server("a", version)]);
-  const names = ["system metadata", "virtual IPs", "virtual IPs of terminating gateways"] as const;
+  const names = ["templated policies", "config entries after Consul 1.16"] as const;
   expect(names.map((name) => gates.isOpen(name))).toEqual(expected);
 });
 
 test("any Consul server keeps the gate of key TTLs closed", () => {
   expect(gatesOf([server("a", "1.22.0")]).gates.blockerOf("key TTL")).toBe("a-name");
-  expect(gatesOf([server("a", "1.8.7", { pv: 1 })]).gates.isOpen("key TTL")).toBe(true);
-});
-
-test.each([
-  ["Consul 1.8", server("a", "1.8.7"), false],
-  ["Consul 1.16", server("a", "1.16.4"), true],
-  ["Rollcall with the API of 1.8", server("a", "1.8.7", { pv: 1 }), true],
-])("the gate of expressions in query templates beside %s", (_, other, isOpen) => {
-  expect(gatesOf([other]).gates.isOpen("expressions in query templates")).toBe(isOpen);
+  expect(gatesOf([server("a", "1.16.4", { pv: 1 })]).gates.isOpen("key TTL")).toBe(true);
 });
 
 test("commands have stamps only beside versions that were tested with them", () => {
   const isOpen = (version: string, Features = {}) =>
     gatesOf([server("a", version, Features)]).gates.isOpen("stamps");
-  const versions = ["1.8.6", "1.8.7", "1.15.0", "1.16.4", "1.16.40", "1.22.0", "2.0.0"];
-  expect(versions.filter((version) => isOpen(version))).toEqual(["1.8.7", "1.16.4"]);
+  const versions = ["1.16.3", "1.16.4", "1.16.40", "1.22.0", "2.0.0"];
+  expect(versions.filter((version) => isOpen(version))).toEqual(["1.16.4"]);
   expect(isOpen("2.0.0", { pv: 1 })).toBe(true);
 });
 
 test("a Raft peer that gossip does not know keeps the gates closed", () => {
-  expect(gatesOf([], ["own", "gone"]).gates.blockerOf("virtual IPs")).toBe("gone");
-});
-
-test("a gate stays open once the state uses it, and then names what an old Consul server lacks", () => {
-  const old = server("a", "1.8.7");
-  const { gates, store } = gatesOf([old]);
-  expect(gates.featureMissingOn(old)).toBeUndefined();
-  store.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
-  expect(gates.isOpen("virtual IPs")).toBe(true);
-  expect(gates.featureMissingOn(old)?.feature).toBe("system metadata");
-  expect(gates.featureMissingOn(server("b", "1.8.7", { pv: 1 }))).toBeUndefined();
+  expect(gatesOf([], ["own", "gone"]).gates.blockerOf("key TTL")).toBe("gone");
 });
 
 test.each([
-  "config entries of Consul 1.16",
   "config entries after Consul 1.16",
   "unvalidated config entries",
   "templated policies",
-] as const)("a server of Rollcall 1.3 that advertises Consul 1.8 opens the gate %s", (name) => {
+] as const)("a server of Rollcall, which advertises Consul 1.16, opens the gate %s", (name) => {
   const blockerBeside = (Features: object) =>
-    gatesOf([server("a", "1.8.7", Features)]).gates.blockerOf(name);
+    gatesOf([server("a", "1.16.4", Features)]).gates.blockerOf(name);
   expect([{}, { pv: 1 }].map(blockerBeside)).toEqual(["a-name", undefined]);
-});
-
-test("refuses a snapshot at which an old Consul server would stop", () => {
-  const snapshot = new Store();
-  const { gates } = gatesOf([server("a", "1.8.7")]);
-  gates.requireRestorable(snapshot.view());
-  snapshot.apply(1, systemMetadataCommand(SYSTEM_METADATA.virtualIps, "true"));
-  expect(() => gates.requireRestorable(snapshot.view())).toThrow("a-name (Consul 1.8.7)");
-});
-
-test("intentions migrate when all servers have the tag ft_si", () => {
-  const gatesBeside = (Features: object) => {
-    const servers = () => [server("own", "1.16.4", { si: 1 }), server("a", "1.16.4", Features)];
-    const options = { ownId: "own", servers, peerIds: () => [], isUnproven: () => false };
-    return new FeatureGates({ ...options, store: new Store() });
-  };
-  expect(gatesBeside({ pv: 1 }).blockerOf("service-intentions")).toBe("a-name");
-  expect(gatesBeside({ si: 1 }).isOpen("service-intentions")).toBe(true);
-});
-
-test("Consul 1.16 cannot join while the intentions table has permissions", () => {
-  const { gates, store } = gatesOf([]);
-  const Permissions = [{ Action: "allow", HTTP: null, JWT: null }] as const;
-  store.apply(1, legacyIntentionCommand("create", { ...ZERO_INTENTION, ID: "a", Permissions }));
-  const missingOn = (version: string) => gates.featureMissingOn(server("a", version))?.feature;
-  expect(["1.8.7", "1.16.4"].map(missingOn)).toEqual([
-    undefined,
-    "permissions in the intentions table",
-  ]);
-  store.apply(2, finishMigrationCommand());
-  expect(gates.featureMissingOn(server("a", "1.16.4", { si: 1 }))).toBeUndefined();
 });
 
 const upsert = (Entry: OpaqueRecord): Command => ({
@@ -140,7 +78,6 @@ test.each<[record: string, refused: string, accepted: string | undefined, ...Com
     "1.22.0",
     upsert({ Kind: "file-system-certificate", Name: "a" }),
   ],
-  ["mesh mesh (mesh)", "1.8.7", "1.16.4", upsert({ Kind: "mesh", Name: "mesh" })],
   [
     "token a (TemplatedPolicies)",
     "1.16.4",
@@ -176,7 +113,7 @@ test.each<[record: string, refused: string, accepted: string | undefined, ...Com
     for (const command of commands) store.apply(store.lastIndex + 1, command);
     const missing = gates.featureMissingOn(old);
     expect(missing?.record).toBe(record);
-    expect(gates.isOpen(missing?.feature ?? "system metadata")).toBe(false);
+    expect(gates.isOpen(missing?.feature ?? "stamps")).toBe(false);
     expect(() => gatesOf([old]).gates.requireRestorable(store.view())).toThrow(record);
     expect(gates.featureMissingOn(accepted ? server("b", accepted) : ROLLCALL)).toBeUndefined();
   },
@@ -190,34 +127,15 @@ test.each([
   expect(runsRollcall(leader)).toBe(expected);
 });
 
-/** The last type of record that Consul 1.8 knows. */
-const FEDERATION_STATE = 30;
-/** Leaders write system metadata before they use these tables. */
-const AFTER_SYSTEM_METADATA = new Set([
-  "virtualIps",
-  "freeVirtualIps",
-  "peerings",
-  "trustBundles",
-  "peeringSecrets",
-  "resources",
-]);
-const LATER_TABLES = TABLE_NAMES.filter(
-  (name) => (storedTable(name)?.code ?? 0) > FEDERATION_STATE && !AFTER_SYSTEM_METADATA.has(name),
-);
+/** The highest type of a record that Consul 1.16 knows. */
+const LAST_CONSUL_TYPE = 43;
 
-test.each(LATER_TABLES)("a gate keeps the table %s from servers that lack it", (name) => {
-  const old = server("a", "1.8.7");
-  const { gates, store } = gatesOf([old]);
-  const emptyMap = new MsgpackReader(Uint8Array.of(0x80));
-  store.tables[name].put(storedTable(name)?.codec.read(emptyMap) as never);
-  const missing = gates.featureMissingOn(old);
-  assert(missing !== undefined, "no gate finds the record");
-  const previous = server("b", "1.16.4", { pv: 1 }, PREVIOUS_VERSION);
-  const isOpen = gatesOf([previous]).gates.isOpen(missing.feature);
-  expect(isOpen, "beside the previous release").toBe(name === "systemMetadata");
+test("Consul 1.16 knows the records of all tables, so no table needs a gate", () => {
+  const later = TABLE_NAMES.filter((name) => (storedTable(name)?.code ?? 0) > LAST_CONSUL_TYPE);
+  expect(later).toEqual([]);
 });
 
-test("a server that has never responded to this leader closes only gates that would stay open", () => {
+test("a server that has never responded to this leader closes no gate", () => {
   const responded = new Set<string>();
   const member = (id: string) => ({ id, address: "", isVoter: false });
   let notify = (): void => {};
@@ -234,14 +152,14 @@ test("a server that has never responded to this leader closes only gates that wo
   const gates = new FeatureGates({
     store: new Store(),
     ownId: "own",
-    servers: () => [ROLLCALL, server("a", "1.8.6")],
+    servers: () => [ROLLCALL, server("a", "1.16.3")],
     peerIds: () => consensus.members.map(({ id }) => id),
     isUnproven: trackUnprovenServers(consensus, new DisposableScope()),
   });
   notify();
   consensus.members = [member("own"), member("a")];
   notify();
-  expect([gates.isOpen("stamps"), gates.isOpen("system metadata")]).toEqual([true, false]);
+  expect(gates.isOpen("stamps")).toBe(true);
   responded.add("a");
   expect(gates.isOpen("stamps")).toBe(false);
   // The server may have responded to the previous leader.

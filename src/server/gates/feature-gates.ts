@@ -1,19 +1,18 @@
 /**
  * Feature gates: what the servers of a cluster may use, given the versions and feature tags of all
- * of them. No other file of the server reads these tags.
+ * of them. No other file of the server reads these tags. Consul 1.16 is the oldest peer, so its
+ * features need no gate (see `old-servers.ts`).
  *
  * To add a gate, add a row. It guards writes, and with `usedBy` also joins and restores.
  */
 import { refused } from "../../errors/index.ts";
-import { isAtLeast, SYSTEM_METADATA } from "../../model/index.ts";
+import { isAtLeast } from "../../model/index.ts";
 import type { DisposableScope } from "../../platform/index.ts";
 import type { KnownServer } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import {
   entriesAfterConsul116,
-  entriesAfterConsul18,
   keysWithTtl,
-  queriesWithExpressions,
   recordsWithTemplatedPolicies,
   type ReadView,
   type RecordFinder,
@@ -26,8 +25,6 @@ interface Gate {
   readonly isMetBy: (server: ServerTags) => boolean;
   /** Returns the names of the records in a state that need the feature. */
   readonly usedBy: RecordFinder;
-  /** The gate is open for any servers once the state uses the feature, as in Consul. */
-  readonly staysOpen?: true;
 }
 
 /** A feature that a server lacks, and a record that needs it. */
@@ -40,11 +37,6 @@ const since =
   (version: string) =>
   ({ Version }: ServerTags): boolean =>
     isAtLeast(Version, version);
-const hasKey =
-  (key: string): RecordFinder =>
-  (view) =>
-    view.systemMetadata(key) === undefined ? [] : [`system metadata ${key}`];
-const hasAnyKey: RecordFinder = (view) => (view.hasSystemMetadata() ? ["system metadata"] : []);
 /**
  * Finds no record. For a gate that only selects the form of commands, whose records are the same
  * with and without the gate.
@@ -53,57 +45,6 @@ const noRecord: RecordFinder = () => [];
 const isRollcall = ({ Features }: ServerTags): boolean => Features["pv"] !== undefined;
 
 const GATES = {
-  /**
-   * The table of system metadata. Consul has no such gate, but Consul 1.8 stops at a log command or
-   * snapshot record of type 31.
-   */
-  "system metadata": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
-  "virtual IPs": {
-    isMetBy: since("1.11.0"),
-    usedBy: hasKey(SYSTEM_METADATA.virtualIps),
-    staysOpen: true,
-  },
-  "virtual IPs of terminating gateways": {
-    isMetBy: since("1.11.2"),
-    usedBy: hasKey(SYSTEM_METADATA.gatewayVirtualIps),
-    staysOpen: true,
-  },
-  /** A secondary datacenter also waits until the primary one has migrated its intentions. */
-  "service-intentions": {
-    isMetBy: ({ Features }) => Features["si"] === 1,
-    usedBy: hasKey(SYSTEM_METADATA.intentionFormat),
-    staysOpen: true,
-  },
-  /**
-   * `Permissions` of intentions in the table of Consul 1.8. A leader that runs Consul 1.9 or later
-   * would replace them by `deny` when it migrates the table.
-   */
-  "permissions in the intentions table": {
-    isMetBy: (tags) => !since("1.9.0")(tags),
-    usedBy: ({ intentions }) =>
-      (intentions.origin === "legacy" ? intentions.all() : [])
-        .filter(({ Permissions }) => Permissions?.length)
-        .map((one) => `intention ${one.SourceName} => ${one.DestinationName}`),
-    staysOpen: true,
-  },
-  /**
-   * The kinds and fields of config entries that were added after Consul 1.8. Consul 1.8 stops at an
-   * unknown kind of config entry, and drops unknown fields.
-   */
-  "config entries of Consul 1.16": {
-    isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags),
-    usedBy: entriesAfterConsul18,
-  },
-  /**
-   * The ID under which the CA's private key is stored since Consul 1.11. Earlier versions search
-   * for the key under another ID, and create another root if it is not there.
-   */
-  "ID of the CA's key": {
-    isMetBy: since("1.11.0"),
-    // The state uses this ID if it has the mark for virtual IPs, because leaders write that mark
-    // once all servers meet the same minimum version.
-    usedBy: hasKey(SYSTEM_METADATA.virtualIps),
-  },
   /**
    * The kinds and fields of config entries that were added after Consul 1.16. Consul 1.16 drops
    * unknown fields, such as conditions of intentions, and stops at a `file-system-certificate`.
@@ -118,11 +59,6 @@ const GATES = {
    */
   "unvalidated config entries": { isMetBy: isRollcall, usedBy: noRecord },
   /**
-   * The ACL system of Consul 1.16: legacy tokens no longer exist, and leaders write the token of
-   * the servers and the policy `builtin/global-read-only`.
-   */
-  "ACLs of Consul 1.16": { isMetBy: since("1.9.0"), usedBy: hasAnyKey, staysOpen: true },
-  /**
    * Templated policies. Earlier versions of Consul drop them from tokens and roles, and fail logins
    * whose binding rules name a policy.
    */
@@ -133,19 +69,11 @@ const GATES = {
   /** Keys that expire. Consul drops the TTL of a key, and stops at the command `ExpireKeys`. */
   "key TTL": { isMetBy: isRollcall, usedBy: keysWithTtl },
   /**
-   * Conditions and arithmetic in the templates of prepared queries. Consul 1.8 drops a template
-   * with a condition, and calculates without operator precedence.
-   */
-  "expressions in query templates": {
-    isMetBy: (tags) => isRollcall(tags) || since("1.16.0")(tags),
-    usedBy: queriesWithExpressions,
-  },
-  /**
-   * Stamps: the time and the author after the body of a command. Tests show that these versions of
-   * Consul ignore those bytes. See `state/command-stamp.ts`.
+   * Stamps: the time and the author after the body of a command. Tests show that this version of
+   * Consul ignores those bytes. See `state/command-stamp.ts`.
    */
   stamps: {
-    isMetBy: (tags) => isRollcall(tags) || tags.Version === "1.16.4" || tags.Version === "1.8.7",
+    isMetBy: (tags) => isRollcall(tags) || tags.Version === "1.16.4",
     usedBy: noRecord,
   },
 } as const satisfies Readonly<Record<string, Gate>>;
@@ -181,12 +109,9 @@ export class FeatureGates implements Gates {
   }
 
   blockerOf(name: GateName): string | undefined {
-    const { store, ownId, servers, peerIds, isUnproven } = this.#options;
+    const { ownId, servers, peerIds, isUnproven } = this.#options;
     const gate: Gate = GATES[name];
-    if (gate.staysOpen && gate.usedBy(store.view()).length > 0) return undefined;
-    // A gate that stays open would lock out a real server that is about to join, so it waits for
-    // all servers.
-    const counts = (id: string): boolean => gate.staysOpen === true || !isUnproven(id);
+    const counts = (id: string): boolean => !isUnproven(id);
     const known = servers().filter(({ id }) => counts(id));
     // A development agent does not advertise the features of Rollcall, so add them to its own tags.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
@@ -265,13 +190,6 @@ export const runsConsul = (server: KnownServer | undefined): boolean =>
  */
 export const removesVotersUnchecked = (server: KnownServer | undefined): boolean =>
   server !== undefined && server.tags.RollcallVersion === undefined;
-
-/**
- * Returns whether the snapshots of a server may lack auth methods. The snapshots of Consul 1.8.7
- * have only the first one.
- */
-export const omitsAuthMethods = (server: KnownServer | undefined): boolean =>
-  server !== undefined && !isRollcall(server.tags) && !since("1.16.0")(server.tags);
 
 /**
  * Whether a server is known, and runs Rollcall. Only such a server gets pre-votes and requests for

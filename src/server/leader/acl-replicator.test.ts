@@ -53,7 +53,6 @@ async function setUp({ replicatesTokens = true } = {}) {
       platform: { clock, random },
       logger: noLogger,
       store,
-      gates: primary.gates,
       primaryDatacenter: "dc1",
       replicatesTokens,
       token: () => replication.token,

@@ -28,7 +28,6 @@ import {
 import { pause, type Gauge, type Logger, type Platform } from "../../platform/index.ts";
 import type { Delegate, MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
 import { markSecrets } from "../endpoints/index.ts";
-import type { Gates } from "../gates/feature-gates.ts";
 import { aclCommand, type AclView, type Store } from "../state/index.ts";
 import {
   batchesOf,
@@ -53,7 +52,6 @@ export interface AclReplicatorOptions extends SourceWatch {
   readonly platform: Pick<Platform, "clock" | "random">;
   readonly logger: Logger;
   readonly store: Store;
-  readonly gates: Gates;
   readonly primaryDatacenter: string;
   readonly replicatesTokens: boolean;
   /** Returns the token for the primary datacenter. It needs `acl:read`, for tokens `acl:write`. */
@@ -262,9 +260,9 @@ export class AclReplicator implements Disposable {
   ): Promise<void> {
     if (type.name === "tokens") {
       // This datacenter creates the token of its configuration if it ever becomes the primary one.
-      const { store, gates } = this.#options;
+      const { store } = this.#options;
       const tokens = ids.flatMap((id) => store.view().acl.token(id) ?? []);
-      await markSecrets({ store, gates, apply: (command) => this.#apply(command, signal) }, tokens);
+      await markSecrets({ store, apply: (command) => this.#apply(command, signal) }, tokens);
     }
     await this.#apply(type.delete(...ids), signal);
   }

@@ -121,7 +121,7 @@ function* writesFor(
 }
 
 /**
- * Whether a stored entry equals `entry`. It compares the content, because Consul 1.8 has no hashes.
+ * Whether a stored entry equals `entry`. It compares the content, because an entry can lack a hash.
  * It ignores the status, and the protocol of `proxy-defaults`, which the state store sets.
  */
 function isCopy(stored: ConfigEntry, entry: ConfigEntry): boolean {

@@ -18,7 +18,7 @@ import { createInitialAcls } from "./initial-acls.ts";
  * Creates the initial ACLs as a new leader does. Returns the types of the commands that it writes.
  */
 async function initializeAgain(
-  { platform, store, apply, gates }: EndpointsUnderTest,
+  { platform, store, apply }: EndpointsUnderTest,
   initialManagement = MANAGEMENT_SECRET,
 ) {
   const written: string[] = [];
@@ -27,7 +27,6 @@ async function initializeAgain(
     logger: noLogger,
     store,
     config: { ...ACL_CONFIG, tokens: { ...ACL_CONFIG.tokens, initialManagement } },
-    gates,
     isPrimary: true,
     apply: async (command) => {
       written.push(command.type);
@@ -59,20 +58,16 @@ test("the first leader creates the same policies and tokens as Consul 1.16", asy
   expect(store.indexes.index(indexRow.aclBootstrap)).toBe(3);
 });
 
-test("beside Consul 1.8, it creates only what that version has, and keeps it afterwards", async () => {
-  const acl = endpointsUnderTest();
-  acl.others.consulServer = "old";
-  expect(await initializeAgain(acl)).toEqual(["ACLPolicySet", "ACLBootstrap", "ACLTokenSet"]);
-  const view = acl.store.view().acl;
-  expect(view.tokenBySecret(MANAGEMENT_SECRET)).toMatchObject({
-    Description: "Master Token",
-    Type: "management",
-  });
+test("keeps the management policy that Consul 1.8 has stored, and adds the newer policy", async () => {
+  const store = new Store();
+  const file = new URL("../state/testdata/snapshot/state.bin", import.meta.url);
+  store.restore(await decodeSnapshot([readFileSync(file)]));
+  const view = store.view().acl;
   const policy = view.policy(GLOBAL_MANAGEMENT_ID);
   expect(policy?.Rules).not.toContain("mesh");
-  acl.others.consulServer = undefined;
-  expect(await initializeAgain(acl)).toEqual(["ACLPolicySet", "SystemMetadata", "SystemMetadata"]);
+  await initializeAgain(endpointsUnderTest(1, store), "");
   expect(view.policy(GLOBAL_MANAGEMENT_ID)).toBe(policy);
+  expect(view.policies().map(({ Name }) => Name)).toContain("builtin/global-read-only");
 });
 
 test("later leaders write only what is missing", async () => {

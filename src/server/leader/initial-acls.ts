@@ -24,13 +24,11 @@ import {
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 import {
-  INITIAL_TOKEN_DESCRIPTIONS,
   isDescribedAsInitial,
   isSecretMarked,
   managementToken,
   markSecretPermanently,
 } from "../endpoints/index.ts";
-import type { Gates } from "../gates/feature-gates.ts";
 import { aclCommand, indexRow, systemMetadataCommand, type Store } from "../state/index.ts";
 
 export interface InitialAclsOptions {
@@ -38,7 +36,6 @@ export interface InitialAclsOptions {
   readonly logger: Logger;
   readonly store: Store;
   readonly config: AclConfig;
-  readonly gates: Gates;
   /**
    * Whether this is the primary datacenter. Only that one creates the records, and the others
    * replicate them.
@@ -57,14 +54,13 @@ export interface InitialAclsOptions {
  * logged, because without a leader nobody could restore another snapshot.
  */
 export async function createInitialAcls(options: InitialAclsOptions): Promise<void> {
-  const isLegacy = !options.gates.isOpen("ACLs of Consul 1.16");
   const steps = [
     ...(options.isPrimary ? [createPolicies, createManagementToken, createAnonymousToken] : []),
-    ...(isLegacy ? [] : [replaceServerToken]),
+    replaceServerToken,
   ];
   for (const create of steps) {
     try {
-      await create(options, isLegacy);
+      await create(options);
     } catch (error) {
       // A refusal by Raft has a cause, and a conflict in the state store has none.
       const isConflict =
@@ -94,28 +90,23 @@ const POLICIES: readonly BuiltInPolicy[] = [
   ],
 ];
 /**
- * The rules of `global-management` as Consul 1.8 has them. Its servers refuse an update with any
- * other text.
+ * The shortest rules of `global-management` that allow everything: `operator` implies `mesh` and
+ * `peering`.
  */
-const LEGACY_RULES = formatPolicy(
+const SUFFICIENT_RULES = formatPolicy(
   globalRules("write").filter(({ resource }) => resource !== "mesh" && resource !== "peering"),
 );
-const LEGACY_POLICIES: readonly BuiltInPolicy[] = [
-  [GLOBAL_MANAGEMENT_ID, "Builtin Policy that grants unlimited access", LEGACY_RULES],
-];
 
 /**
- * Creates the built-in policies that are missing or outdated. Rules that Consul 1.8 or later wrote
- * are kept, because they allow the same, and a change would stop the replication in datacenters of
- * that version. The name and the description are kept too, because an operator can change them.
+ * Creates the built-in policies that are missing or outdated. Stored rules that allow the same are
+ * kept, because each version of Consul accepts only its own text, so a change could stop the
+ * replication in another datacenter. The name and the description are kept too, because an operator
+ * can change them.
  */
-async function createPolicies(
-  { store, logger, apply }: InitialAclsOptions,
-  isLegacy: boolean,
-): Promise<void> {
-  for (const [ID, Description, Rules] of isLegacy ? LEGACY_POLICIES : POLICIES) {
+async function createPolicies({ store, logger, apply }: InitialAclsOptions): Promise<void> {
+  for (const [ID, Description, Rules] of POLICIES) {
     const known = store.view().acl.policy(ID);
-    if (known !== undefined && known.Rules.length >= LEGACY_RULES.length) continue;
+    if (known !== undefined && known.Rules.length >= SUFFICIENT_RULES.length) continue;
     const Name = known?.Name ?? BUILT_IN_POLICIES.get(ID) ?? "";
     const policy = {
       ...ZERO_POLICY,
@@ -142,10 +133,7 @@ const replaceServerToken = ({ platform, apply }: InitialAclsOptions): Promise<vo
  * Creates the token for `acl.tokens.initial_management`, which also prevents a bootstrap over the
  * API. A secret whose token was deleted gets no token again.
  */
-async function createManagementToken(
-  options: InitialAclsOptions,
-  isLegacy: boolean,
-): Promise<void> {
+async function createManagementToken(options: InitialAclsOptions): Promise<void> {
   const { store, logger, config, apply } = options;
   const SecretID = config.tokens.initialManagement;
   if (SecretID === "") return;
@@ -162,10 +150,10 @@ async function createManagementToken(
   if (validateUuid(SecretID) !== undefined) {
     logger.warn("Configuring a non-UUID initial management token is deprecated");
   }
-  const Token = managementToken(options.gates, {
+  const Token = managementToken({
     ...newIdentity(options),
     SecretID,
-    Description: INITIAL_TOKEN_DESCRIPTIONS[isLegacy ? 1 : 0],
+    Description: "Initial Management Token",
   });
   const isFirst = store.indexes.index(indexRow.aclBootstrap) === 0;
   await apply(

@@ -49,11 +49,6 @@ export interface LeaderContext {
    * The certificate authority that the leader maintains. Undefined if the service mesh is disabled.
    */
   readonly ca: MaintainedCa | undefined;
-  /**
-   * Moves the intentions of Consul 1.8 into config entries. Does nothing after the migration, and
-   * while a server prevents it.
-   */
-  readonly migrateIntentions: () => Promise<void>;
   readonly verifier: Pick<Verifier, "startDaily" | "isWrong">;
   /** Undefined if peering is disabled. */
   readonly peering: { lead(): Disposable } | undefined;
@@ -91,6 +86,4 @@ export interface TermContext extends LeaderContext {
   readonly running: RunningTasks;
   readonly isPrimary: boolean;
   readonly autopilotConfig: () => AutopilotConfig;
-  /** Writes the ACL records that are missing, if access control is enabled. */
-  readonly createInitialAcls: () => Promise<void>;
 }

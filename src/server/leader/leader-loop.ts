@@ -1,9 +1,9 @@
 /**
  * The leader loop (Consul: agent/consul/leader.go): establishes leadership when this server is
  * elected and revokes it when another one is. Establishing means, in this order: apply everything
- * committed earlier, restart the TTLs of all sessions, write the ACL records and the autopilot
- * configuration of a new cluster, create the entries of `config_entries.bootstrap`, answer
- * consistent reads, start the leader routines.
+ * committed earlier, wait until no Raft peer is too old, restart the TTLs of all sessions, write
+ * the ACL records and the autopilot configuration of a new cluster, migrate legacy intentions,
+ * create the entries of `config_entries.bootstrap`, answer calls, start the leader routines.
  */
 import { runInPortions, forEachInSteps } from "../../collections/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
@@ -44,9 +44,11 @@ export interface LeaderLoopOptions {
   readonly datacenter: string;
   /** Autopilot configuration of a new cluster. */
   readonly initialAutopilot: AutopilotConfig;
+  /** Resolves once this leader may write, because no Raft peer is too old, or leads no more. */
+  readonly awaitSupportedPeers: () => Promise<void>;
   /** Writes the ACL records that are missing, if access control is enabled. */
   readonly createInitialAcls: () => Promise<void>;
-  /** Enables virtual IPs, and creates the missing entries of `config_entries.bootstrap`. */
+  /** Migrates intentions, enables virtual IPs, and applies `config_entries.bootstrap`. */
   readonly bootstrapMesh: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
   /**
@@ -215,6 +217,7 @@ export class LeaderLoop implements AsyncDisposable {
   async #establish(leadership: Leadership): Promise<void> {
     const { consensus, store, apply, initialAutopilot, datacenter: Datacenter } = this.#options;
     await timed(this.#options, "leader.barrier", () => consensus.barrier());
+    await this.#options.awaitSupportedPeers();
     if (this.#leadership !== leadership) return;
     const view = store.view();
     const renewals = forEachInSteps(view.sessions(), ({ ID }) =>

@@ -38,7 +38,6 @@ export class LeaderRoutines {
       running: {},
       isPrimary: this.#isPrimary,
       autopilotConfig: () => this.autopilotConfig,
-      createInitialAcls: () => this.createInitialAcls(),
     };
     this.#term = term;
     scope.defer(() => {

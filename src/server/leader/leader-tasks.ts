@@ -1,7 +1,5 @@
 /** The background tasks that a server runs while it is the leader. */
-import { messageOf } from "../../errors/index.ts";
 import type { TxnOp } from "../../model/index.ts";
-import { every } from "../../platform/index.ts";
 import { raftStatsOf } from "../consensus/consensus.ts";
 import { AclReplicator } from "./acl-replicator.ts";
 import { controlApiGateways } from "./api-gateway-controller.ts";
@@ -32,7 +30,6 @@ export const LEADER_TASKS: readonly LeaderTask[] = [
   runAutopilot,
   maintainTokens,
   replicateAcls,
-  migrateLegacyIntentions,
   replicateMesh,
   expireKeys,
   maintainMesh,
@@ -41,9 +38,6 @@ export const LEADER_TASKS: readonly LeaderTask[] = [
   replicateKeys,
   takeBackups,
 ];
-
-/** How often the leader checks whether the last server of Consul 1.8 has left. */
-const MIGRATION_INTERVAL_MS = 5000;
 
 const watchOf = ({ onServerAlive }: TermContext, source: string): SourceWatch => ({
   onSourceAlive: (listener) => onServerAlive(source, listener),
@@ -139,19 +133,6 @@ function replicateAcls(term: TermContext): void {
       replicatesTokens: acl.enableTokenReplication,
     }),
   );
-}
-
-function migrateLegacyIntentions(term: TermContext): void {
-  if (!term.isPrimary) return;
-
-  const migrate = (): void =>
-    void term.migrateIntentions().catch((error: unknown) =>
-      term.logger.warn("Cannot migrate the intentions to config entries; retrying", {
-        error: messageOf(error),
-      }),
-    );
-  migrate();
-  term.scope.use(every(term.platform.clock, MIGRATION_INTERVAL_MS, migrate));
 }
 
 function replicateMesh(term: TermContext): void {

@@ -23,7 +23,7 @@ const SERVER: Tags = {
   port: "8300",
   vsn: "2",
   raft_vsn: "3",
-  build: "1.8.7:",
+  build: "1.16.4:",
 };
 
 const member = (of: Partial<PoolMember> & Pick<PoolMember, "name">): PoolMember => ({
@@ -107,7 +107,11 @@ test("registers a server with the service consul, at the port of its tag", async
   await change(member({ name: "s1", tags: { ...SERVER, port: "8399" } }));
   expect(store.view().servicesOfNode("s1")).toMatchObject([
     {
-      Service: { ID: "consul", Port: 8399, Meta: { serf_protocol_current: "2", version: "1.8.7" } },
+      Service: {
+        ID: "consul",
+        Port: 8399,
+        Meta: { serf_protocol_current: "2", version: "1.16.4" },
+      },
     },
   ]);
 });

@@ -345,9 +345,7 @@ function serviceOf({ tags, protocol }: PoolMember): NodeService | undefined {
       ...(server.GrpcTlsPort !== undefined && { grpc_tls_port: String(server.GrpcTlsPort) }),
       non_voter: String(tags["nonvoter"] === "1"),
       raft_version: String(server.RaftVersion),
-      ...(isAtLeast(server.Version, "1.9.0") && {
-        read_replica: String(tags["read_replica"] === "1"),
-      }),
+      read_replica: String(tags["read_replica"] === "1"),
       serf_protocol_current: String(protocol.current),
       serf_protocol_max: String(protocol.max),
       serf_protocol_min: String(protocol.min),

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import { RollcallError } from "../../errors/index.ts";
-import { ZERO_INTENTION, ZERO_TOKEN, type Intention } from "../../model/index.ts";
+import {
+  ZERO_INTENTION,
+  ZERO_SERVICE_INTENTIONS,
+  ZERO_TOKEN,
+  type Intention,
+} from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Delegate, QueryOptions } from "../../rpc/index.ts";
@@ -39,10 +44,10 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
       Op: "upsert",
       Entry: decodeConfigEntry(JSON.stringify({ Kind: "service-defaults", Name, Protocol })),
     });
-  const allow = (SourceName: string) =>
+  const allow = (SourceName: string, DestinationName = "db") =>
     primary.call("Intention.Apply", {
       Op: "create",
-      Intention: { ...ZERO_INTENTION, SourceName, DestinationName: "db", Action: "allow" },
+      Intention: { ...ZERO_INTENTION, SourceName, DestinationName, Action: "allow" },
     });
   const content = (of: Store): unknown => {
     const { configEntries, intentions } = of.view();
@@ -79,16 +84,8 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
   expect(content(store)).toEqual(content(primary.store));
   expect(store.view().intentions.find(first.ID)?.SourceName).toBe(second.SourceName);
 
-  // A new intention has got the services of one that has changed only its namespace.
-  await allow("starts-a-round");
-  await clock.run(1);
-  await rename({ ...first, SourceNS: "*" }, second.SourceName);
-  await allow(second.SourceName);
-  await clock.run(2000);
-  expect(content(store)).toEqual(content(primary.store));
-
   // A record that cannot be written does not stop the others.
-  await allow("a-large-one");
+  await allow("a-large-one", "large");
   const laterId = await allow("later");
   await clock.run(60_000);
   expect(store.view().intentions.find(laterId)).toBeDefined();
@@ -98,7 +95,11 @@ test("keeps config entries and intentions equal, and deletes nothing that the to
     replication.token = token;
     await put("web", `${token.length}`);
     await clock.run(600_000);
-    expect(store.view().configEntries.stored()).toHaveLength(2);
+    const names = store
+      .view()
+      .configEntries.stored()
+      .map(({ Name }) => Name);
+    expect(names).toEqual(["api", "web", "db"]);
   }
 });
 
@@ -133,11 +134,10 @@ test("deletes an intention that a restore has removed between two rounds", async
 test("compares thousands of intentions in portions", async () => {
   const { clock, scheduler, random } = simPlatform({ seed: 1 });
   let [blockedMs, blockedMaxMs, appliedCount] = [0, 0, 0];
-  const Intentions = Array.from({ length: 2000 }, (_, at) => ({
-    ...ZERO_INTENTION,
-    ID: String(at),
+  const Entries = Array.from({ length: 2000 }, (_, at) => ({
+    ...ZERO_SERVICE_INTENTIONS,
     // Each read takes a millisecond.
-    get SourceName() {
+    get Name() {
       scheduler.spend(1);
       blockedMs += 1;
       blockedMaxMs = Math.max(blockedMaxMs, blockedMs);
@@ -145,10 +145,16 @@ test("compares thousands of intentions in portions", async () => {
       return `s${at}`;
     },
   }));
-  const call = async (_method: string, { MinQueryIndex }: QueryOptions) =>
+  const call = async (
+    _method: string,
+    { MinQueryIndex, Kinds }: QueryOptions & { Kinds?: string[] },
+  ) =>
     MinQueryIndex > 0
       ? new Promise(() => {})
-      : { value: { Entries: [], Intentions }, meta: { Index: 1 } };
+      : {
+          value: { Entries: Kinds?.length === 1 ? Entries : [], DataOrigin: "config" },
+          meta: { Index: 1 },
+        };
   using _replicator = new MeshReplicator({
     platform: { clock, scheduler, random },
     logger: noLogger,
@@ -162,6 +168,7 @@ test("compares thousands of intentions in portions", async () => {
     apply: async () => void (appliedCount += 1),
   });
   await clock.run(1000);
-  expect(appliedCount).toBe(2000);
+  // The last command ends the use of the legacy table.
+  expect(appliedCount).toBe(2001);
   expect(blockedMaxMs).toBeLessThan(100);
 });

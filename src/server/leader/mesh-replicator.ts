@@ -3,7 +3,6 @@
  * equal to those of the primary one, where all of them are written (Consul:
  * agent/consul/config_replication.go, leader_intentions.go).
  */
-import { migratedEntriesOf } from "../../mesh/intentions/index.ts";
 import { messageOf, reasonOf, refused } from "../../errors/index.ts";
 import { MILLISECOND } from "../../encoding/go/index.ts";
 import {
@@ -15,9 +14,8 @@ import {
 import { type Gauge, paced, type Logger, type Platform } from "../../platform/index.ts";
 import type { Answer, Delegate, QueryOptions } from "../../rpc/index.ts";
 import type { Gates } from "../gates/feature-gates.ts";
-import { finishMigrationCommand, type Store } from "../state/index.ts";
+import { finishMigrationCommand, migratedEntriesOf, type Store } from "../state/index.ts";
 import { copyEntries, type CopyContext } from "./copy-entries.ts";
-import { copyIntentionTable } from "./legacy-intention-replication.ts";
 import {
   CONSISTENT_QUERY,
   repeatRounds,
@@ -35,8 +33,6 @@ const KINDS = Object.keys(CONFIG_ENTRIES).filter(
 );
 /** Selects no intention, so that the reply has only the index and the origin. */
 const NO_INTENTIONS = 'SourceName == ""';
-/** How often the leader checks whether all servers can store `service-intentions`, as in Consul. */
-const GATE_INTERVAL_MS = 60_000;
 
 export interface MeshReplicatorOptions extends SourceWatch {
   readonly platform: Pick<Platform, "clock" | "scheduler" | "random">;
@@ -96,42 +92,53 @@ async function replicateEntries(round: Round): Promise<number> {
 }
 
 /**
- * Runs one round of the replication of intentions. Each datacenter stores them either in the table
- * of Consul 1.8 or in config entries, and all four combinations work. This datacenter migrates
- * after the primary one.
+ * Runs one round of the replication of intentions. Its first success ends this datacenter's use of
+ * the legacy table.
  *
  * @returns the index of the primary datacenter
  */
 async function replicateIntentions(round: Round): Promise<number> {
-  const { call, query, blocking, store, gates, apply } = round;
-  const isMigrated = store.view().intentions.origin === "config";
-  const MaxQueryTimeMs = Math.min(
-    blocking.MaxQueryTimeMs,
-    isMigrated ? Infinity : GATE_INTERVAL_MS,
-  );
-  const change = { ...query, ...blocking, MaxQueryTimeMs, Filter: NO_INTENTIONS };
+  const { call, query, blocking, store, apply } = round;
+  const change = { ...query, ...blocking, Filter: NO_INTENTIONS };
   const { value, meta } = await call("Intention.List", change);
-  if (value.DataOrigin === "config" && gates.isOpen("service-intentions")) {
-    const all = requireComplete(
-      await call("ConfigEntry.ListAll", { ...query, Kinds: [INTENTIONS] }),
+  const entries =
+    value.DataOrigin === "config"
+      ? await readIntentionEntries(round, meta.Index)
+      : await readLegacyIntentions(round);
+  await copyEntries(round, store.view().intentions.entries(), entries);
+  if (store.view().intentions.origin === "legacy") await apply(finishMigrationCommand());
+  return meta.Index;
+}
+
+async function readIntentionEntries(
+  { call, query }: Round,
+  minIndex: number,
+): Promise<readonly ConfigEntry[]> {
+  const all = requireComplete(await call("ConfigEntry.ListAll", { ...query, Kinds: [INTENTIONS] }));
+  // A lower index means an older state, which can still have its intentions in the legacy table.
+  if (all.meta.Index < minIndex) throw refused("the primary datacenter has restored a snapshot");
+  return all.value.Entries;
+}
+
+/** Returns the entries that the primary datacenter will have once it has migrated its intentions. */
+async function readLegacyIntentions(round: Round): Promise<readonly ConfigEntry[]> {
+  const { call, query, store, gates, scheduler } = round;
+  // After this datacenter's migration, a Consul leader would replicate only config entries. The
+  // primary datacenter has none for its intentions, so that leader would delete all intentions.
+  const consul = gates.blockerOf("unvalidated config entries");
+  if (consul !== undefined && store.view().intentions.origin === "legacy") {
+    throw refused(
+      `the primary datacenter has not migrated its intentions to config entries, and server ${consul} may run Consul: upgrade all servers of the primary datacenter`,
     );
-    // A lower index means an older state, which can still have its intentions in the legacy table.
-    if (all.meta.Index < meta.Index) {
-      throw refused("the primary datacenter has restored a snapshot");
-    }
-    await copyEntries(round, store.view().intentions.entries(), all.value.Entries);
-    if (!isMigrated) await apply(finishMigrationCommand());
-    return meta.Index;
   }
   const { Intentions, DataOrigin } = requireComplete(await call("Intention.List", query)).value;
-  if (!isMigrated) await copyIntentionTable(round, Intentions);
-  else if (DataOrigin === "legacy") {
-    const entries: ConfigEntry[] = [];
-    const migrated = paced(migratedEntriesOf(Intentions), round.scheduler, "replication");
-    for await (const entry of migrated) entries.push(entry);
-    await copyEntries(round, store.view().intentions.entries(), entries);
+  if (DataOrigin === "config")
+    throw refused("the primary datacenter has just migrated its intentions");
+  const entries: ConfigEntry[] = [];
+  for await (const entry of paced(migratedEntriesOf(Intentions), scheduler, "replication")) {
+    entries.push(entry);
   }
-  return meta.Index;
+  return entries;
 }
 
 export class MeshReplicator implements Disposable {

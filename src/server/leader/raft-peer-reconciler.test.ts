@@ -148,7 +148,7 @@ test("does not add a server that would stop at the records of the state", async 
     remove: removeFrom(consensus),
     ownId: "own",
     featureMissingOn: ({ id }) =>
-      id === "old" ? { feature: "system metadata", record: "system metadata" } : undefined,
+      id === "old" ? { feature: "key TTL", record: "keys with a TTL" } : undefined,
     servers: () => [],
   });
   for (const id of ["old", "new"]) await reconciler.reconcile(server(id, id));

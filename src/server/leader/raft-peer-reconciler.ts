@@ -91,11 +91,10 @@ export class RaftPeerReconciler implements Disposable {
     if (missing !== undefined) {
       const fields = { name, version: tags.Version, ...missing };
       if (!consensus.members.some((member) => member.id === id)) {
-        const text =
-          missing.feature === "permissions in the intentions table"
-            ? "The server would remove the permissions of intentions, and is not added as a Raft peer. First run all other servers with this version of Rollcall."
-            : "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it, or remove the feature from all records.";
-        logger.error(text, fields);
+        logger.error(
+          "The server is too old for the state of this cluster, and is not added as a Raft peer. Upgrade it, or remove the feature from all records.",
+          fields,
+        );
         return;
       }
       // A server that is already a peer only causes a warning. Its removal could cost the quorum,

@@ -15,9 +15,7 @@ async function maintained({ isPrimary = true } = {}) {
     logger: noLogger,
     store,
     isPrimary,
-    gates: acl.gates,
     temporaryMarksMax: SERVER_RULES.temporaryMarksMax,
-    createInitialAcls: () => Promise.reject(new Error("the first leader has created them")),
     apply: async (command) => {
       written.push(command);
       const result = acl.apply(command);
@@ -49,18 +47,16 @@ test("deletes a token within a second after it expires", async () => {
 });
 
 test("gives legacy tokens an accessor, and management tokens their policy", async () => {
-  const { apply, store, platform, written, maintenance, others } = await maintained();
-  others.consulServer = "old";
+  const { apply, store, platform, maintenance } = await maintained();
   apply(legacy("old-client", "client", 'key "" { policy = "read" }'));
   apply(legacy("old-admin", "management", ""));
   await platform.clock.run(5000);
-  expect(written).toHaveLength(1);
   const view = store.view().acl;
   const [client, admin] = [view.tokenBySecret("old-client"), view.tokenBySecret("old-admin")];
   if (client === undefined || admin === undefined) throw new Error("no tokens");
   expect(client).toMatchObject({
     Description: "legacy client",
-    Rules: 'key "" { policy = "read" }',
+    Policies: [{ Name: `legacy-${client.AccessorID}` }],
     Hash: tokenHash(client),
   });
   expect(view.token(client.AccessorID)).toBe(client);
@@ -69,7 +65,7 @@ test("gives legacy tokens an accessor, and management tokens their policy", asyn
   maintenance[Symbol.dispose]();
 });
 
-test("moves the rules of legacy tokens to policies once no server is Consul 1.8, with the same effect", async () => {
+test("moves the rules of legacy tokens to policies, with the same effect", async () => {
   const { apply, store, platform, written, maintenance, context } = await maintained();
   apply(
     legacy(

@@ -1,7 +1,6 @@
 /**
- * Deletes expired tokens, and upgrades legacy tokens: they get an accessor. Once Consul 1.8 can no
- * longer lead, their rules become policies, because agents of Consul 1.16 ignore the rules of a
- * token.
+ * Deletes expired tokens, and upgrades stored legacy tokens: they get an accessor, and their rules
+ * become policies, because agents of Consul 1.16 ignore the rules of a token.
  */
 import { formatPolicy, parsePolicy } from "../../acl/index.ts";
 import { messageOf } from "../../errors/index.ts";
@@ -12,7 +11,6 @@ import {
   GLOBAL_MANAGEMENT_ID,
   isExpired,
   policyHash,
-  SYSTEM_METADATA,
   tokenHash,
   ZERO_POLICY,
   type AclToken,
@@ -20,7 +18,6 @@ import {
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
 import { markSecrets, pruneMarks } from "../endpoints/index.ts";
-import type { Gates } from "../gates/feature-gates.ts";
 import { aclCommand, type Store } from "../state/index.ts";
 
 const PERIOD_MS = 1000;
@@ -35,14 +32,8 @@ export interface TokenMaintenanceOptions {
    * Whether this is the primary datacenter, which maintains the global tokens for all datacenters.
    */
   readonly isPrimary: boolean;
-  readonly gates: Gates;
   /** See `ServerRules`. */
   readonly temporaryMarksMax: number;
-  /**
-   * Creates the ACL records that a cluster needs. It is called again if the feature gate for the
-   * ACLs of Consul 1.16 opens after the election.
-   */
-  readonly createInitialAcls: () => Promise<void>;
   readonly apply: (command: Command) => Promise<void>;
 }
 
@@ -67,18 +58,13 @@ export class TokenMaintenance implements Disposable {
   }
 
   async #run(): Promise<void> {
-    const { store, gates, isPrimary, createInitialAcls } = this.#options;
+    const { isPrimary } = this.#options;
     try {
       await this.#deleteExpired();
       await pruneMarks(this.#options, this.#options.temporaryMarksMax);
-      if (isPrimary) await this.#upgradeLegacy();
-      if (gates.isOpen("ACLs of Consul 1.16")) {
-        if (store.view().systemMetadata(SYSTEM_METADATA.managementToken) === undefined) {
-          await createInitialAcls();
-        }
-        if (isPrimary) {
-          for (const token of this.#candidates().legacy) await this.#convertLegacy(token);
-        }
+      if (isPrimary) {
+        await this.#upgradeLegacy();
+        for (const token of this.#candidates().legacy) await this.#convertLegacy(token);
       }
     } catch (error) {
       if (!this.#isClosed) {

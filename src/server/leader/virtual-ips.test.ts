@@ -3,9 +3,9 @@ import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";
 import { ZERO_PROXY, type Command } from "../../model/index.ts";
 import { noLogger } from "../../platform/index.ts";
 import { endpointsUnderTest, query, register } from "../endpoints/testkit.ts";
-import { maintainVirtualIps } from "./virtual-ips.ts";
+import { enableVirtualIps, maintainVirtualIps } from "./virtual-ips.ts";
 
-test("gives addresses to the registered instances once the last old server is gone", async () => {
+test("gives addresses to the instances that were registered before virtual IPs were enabled", async () => {
   const { store, platform, delegate, apply: applyNow } = endpointsUnderTest();
   const Entry = decodeConfigEntry(
     '{"Kind":"terminating-gateway","Name":"g","Services":[{"Name":"db"}]}',
@@ -19,15 +19,10 @@ test("gives addresses to the registered instances once the last old server is go
   ]) {
     applyNow(register("n", { service }));
   }
-  let blocker: string | undefined = "old";
-  const gates = { isOpen: () => blocker === undefined, blockerOf: () => blocker };
   const apply = async (command: Command): Promise<void> => void applyNow(command);
   const { clock } = platform;
-  using _ = maintainVirtualIps({ ...platform, logger: noLogger, store, gates, apply });
-  await clock.run(60_000);
-  expect(store.view().hasSystemMetadata()).toBe(false);
-
-  blocker = undefined;
+  await enableVirtualIps({ store, apply });
+  using _ = maintainVirtualIps({ ...platform, logger: noLogger, store, apply });
   await clock.run(6000);
   expect(
     store

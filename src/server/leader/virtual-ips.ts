@@ -1,7 +1,4 @@
-/**
- * Enables virtual IPs once all servers know them, and gives them to the instances that were
- * registered before.
- */
+/** Enables virtual IPs, and gives them to the instances that were registered before. */
 import { runInPortions, forEachInSteps, type Steps } from "../../collections/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import {
@@ -11,14 +8,12 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { every, type Logger, type Platform } from "../../platform/index.ts";
-import type { Gates } from "../gates/feature-gates.ts";
 import { systemMetadataCommand, type ReadView, type Store } from "../state/index.ts";
 
 const INTERVAL_MS = 5000;
 
 interface VirtualIpOptions {
   readonly store: Store;
-  readonly gates: Gates;
   /**
    * Commits a command through Raft.
    *
@@ -27,32 +22,18 @@ interface VirtualIpOptions {
   readonly apply: (command: Command) => Promise<void>;
 }
 
-/**
- * Sets the system metadata that enables virtual IPs, as far as the feature gates are open.
- *
- * @returns whether they are enabled
- */
-export async function enableVirtualIps({
-  store,
-  gates,
-  apply,
-}: VirtualIpOptions): Promise<boolean> {
-  for (const [gate, key] of [
-    ["virtual IPs", SYSTEM_METADATA.virtualIps],
-    ["virtual IPs of terminating gateways", SYSTEM_METADATA.gatewayVirtualIps],
-  ] as const) {
-    if (!gates.isOpen(gate)) return false;
+/** Sets the system metadata that enables virtual IPs. */
+export async function enableVirtualIps({ store, apply }: VirtualIpOptions): Promise<void> {
+  for (const key of [SYSTEM_METADATA.virtualIps, SYSTEM_METADATA.gatewayVirtualIps]) {
     if (store.view().systemMetadata(key) === undefined) {
       await apply(systemMetadataCommand(key, "true"));
     }
   }
-  return true;
 }
 
 /**
- * Enables virtual IPs, and assigns them to the instances that lack one, because agents do not
- * register an unchanged instance again. Runs until it is disposed, or all instances have their
- * addresses.
+ * Assigns virtual IPs to the instances that lack one, because agents do not register an unchanged
+ * instance again. Runs until it is disposed, or all instances have their addresses.
  */
 export function maintainVirtualIps(
   options: VirtualIpOptions & Pick<Platform, "clock" | "scheduler"> & { readonly logger: Logger },
@@ -63,13 +44,11 @@ export function maintainVirtualIps(
     if (isRunning) return;
     isRunning = true;
     try {
-      if (await enableVirtualIps(options)) {
-        const pause = () => scheduler.yield("bulk", "virtual IPs");
-        for (const command of await runInPortions(missingAddresses(store.view()), pause)) {
-          await apply(command);
-        }
-        timer[Symbol.dispose]();
+      const pause = () => scheduler.yield("bulk", "virtual IPs");
+      for (const command of await runInPortions(missingAddresses(store.view()), pause)) {
+        await apply(command);
       }
+      timer[Symbol.dispose]();
     } catch (error) {
       logger.warn("Cannot assign virtual IPs to services", { error: messageOf(error) });
     }

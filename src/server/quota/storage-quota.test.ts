@@ -27,11 +27,10 @@ import {
   encodeSnapshot,
   finishMigrationCommand,
   intentionCommand,
-  legacyIntentionCommand,
-  legacyIntentionsCommand,
   Store,
 } from "../state/index.ts";
 import { StorageQuota } from "./storage-quota.ts";
+import { legacyIntentionCommand, legacyIntentionsCommand } from "../state/legacy/testkit.ts";
 
 const SESSION = "11111111-1111-4111-8111-111111111111";
 const WEB = { ID: "web", Service: "web", Tags: ["v1"], Port: 80 };
@@ -228,7 +227,7 @@ test("a full storage accepts a write that its handler marks as a delete", async 
   });
 });
 
-test("a full storage accepts denials in the intentions table of Consul 1.8", async () => {
+test("a full storage accepts denials in the legacy table of intentions", async () => {
   const { settings, apply } = quotaUnderTest();
   settings.quotaBytes = 1;
   const from = (ID: string, Action: "allow" | "deny") => ({

@@ -27,7 +27,7 @@ function member(name: string, status: PoolMember["status"] = "alive"): PoolMembe
       Datacenter,
       Segment: "",
       NodeID: node,
-      Build: "1.8.7:",
+      Build: "1.16.4:",
       Acls: "disabled",
       Port: 8300,
       WanJoinPort: 8302,

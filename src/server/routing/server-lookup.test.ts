@@ -9,7 +9,7 @@ const server = (name: string, id: string, address: string, status: PoolMember["s
   address,
   status,
   protocol: { current: 2, min: 1, max: 5 },
-  tags: { role: "consul", dc: "dc1", id, port: "8300", vsn: "2", raft_vsn: "3", build: "1.8.7:" },
+  tags: { role: "consul", dc: "dc1", id, port: "8300", vsn: "2", raft_vsn: "3", build: "1.16.4:" },
 });
 
 test.each<[what: string, members: readonly PoolMember[], expected: string | undefined]>([

@@ -19,6 +19,8 @@ export interface ServerPool {
   askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]>;
   /** Removes the tag `bootstrap`, because a leader does not add a second server with that tag. */
   withdrawBootstrap(): void;
+  /** Whether the pool has refused a live server with this node ID because of its version. */
+  hasRefusedAsOld(nodeId: string): boolean;
   /** Returns the key that encrypts gossip, in base64; undefined: gossip is not encrypted. */
   primaryKey(): string | undefined;
   /** Announces this server as the new leader to all members. */

@@ -97,8 +97,7 @@ function tlsSettings({ tls: { rpc } }: RuntimeConfig): Settings["TLS"] {
     VerifyOutgoing: rpc.verifyOutgoing,
     VerifyServerHostname: rpc.verifyServerHostname,
     CipherSuites: rpc.cipherSuites.join(","),
-    // Use the old spelling, such as `tls12`, because Consul 1.8 does not know that of later
-    // releases.
+    // Use the old spelling, such as `tls12`, as Consul's servers do here.
     MinVersion: rpc.minVersion.replace("TLSv1_", "tls1") || "tls12",
     PreferServerCipherSuites: rpc.prefersServerCiphers,
   };

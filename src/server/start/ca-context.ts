@@ -44,7 +44,7 @@ function primaryAuthority(
  */
 export function createCaContext(
   setup: ServerSetup,
-  { store, raft: { consensus, gates }, writes, delegate }: CaOptions,
+  { store, raft: { consensus }, writes, delegate }: CaOptions,
 ): MaintainedCa | undefined {
   const { platform, config } = setup;
   if (!config.connect.isEnabled) return undefined;
@@ -63,7 +63,6 @@ export function createCaContext(
           datacenter: config.datacenter,
           domain: config.dnsDomain,
           primary,
-          hasLegacyServers: () => !gates.isOpen("ID of the CA's key"),
           initialProvider: config.connect.caProvider,
           initialConfig: config.connect.caConfig,
           apply: async (command) => valueOf(await writes.apply(command)),

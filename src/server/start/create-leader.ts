@@ -1,7 +1,9 @@
 /** Creates the duties of a leader. They run only while this server leads. */
+import { messageOf } from "../../errors/index.ts";
 import type { Delegate, RpcPool } from "../../rpc/index.ts";
 import type { BackupSchedule } from "../backup/index.ts";
 import { createBootstrapEntries, migrateIntentions, valueOf } from "../endpoints/index.ts";
+import { OldServers } from "../gates/old-servers.ts";
 import { LeaderLoop, type LeaderLoopOptions } from "../leader/leader-loop.ts";
 import type { MaintainedCa } from "../leader/leader-context.ts";
 import { initialAutopilot, LeaderRoutines } from "../leader/leader-routines.ts";
@@ -53,12 +55,23 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
   const isPrimary = datacenter === config.primaryDatacenter;
   const writing = { platform, logger, store, gates, apply: writes.apply };
   const migrate = async (): Promise<void> => {
-    if (config.connect.isEnabled && isPrimary) await migrateIntentions(writing);
+    const isUsed = config.connect.isEnabled || store.view().intentions.legacyRecords().length > 0;
+    if (!isPrimary || !isUsed) return;
+    // A failure must not leave the datacenter without a leader. The table stays in effect then.
+    await migrateIntentions(writing).catch((error: unknown) =>
+      logger.error(
+        "Cannot migrate the intentions to config entries; their next write tries again",
+        {
+          error: messageOf(error),
+        },
+      ),
+    );
   };
   const bootstrapConfigEntries = async (): Promise<void> => {
     if (isPrimary) await createBootstrapEntries(writing, currentConfig().bootstrapEntries);
   };
-  const routines = createRoutines(setup, options, migrate);
+  const routines = createRoutines(setup, options);
+  const oldServers = setup.scope.use(new OldServers({ ...setup, clock, store, consensus }));
 
   let onEstablished = (): void => {};
   const established = new Promise<void>((resolve) => (onEstablished = resolve));
@@ -77,13 +90,11 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
     consensus,
     datacenter,
     initialAutopilot: initialAutopilot(config),
+    awaitSupportedPeers: () => oldServers.awaitNone(),
     createInitialAcls: () => routines.createInitialAcls(),
     bootstrapMesh: async () => {
-      // Migrate the intentions at once if there are none, so that a new cluster never writes the
-      // table of Consul 1.8. A migration with records runs later, so that it does not delay the
-      // leader.
-      if (store.view().intentions.legacyRecords().length === 0) await migrate();
-      if (ca !== undefined) await enableVirtualIps({ store, gates, apply });
+      await migrate();
+      if (ca !== undefined) await enableVirtualIps({ store, apply });
       await bootstrapConfigEntries();
     },
     apply,
@@ -100,6 +111,7 @@ export function createLeader(setup: ServerSetup, options: LeaderOptions): Leader
 
 /** Returns the steps of a leader that only answers reads. */
 const withoutTasks = (onEstablished: () => void): Partial<LeaderLoopOptions> => ({
+  awaitSupportedPeers: async () => {},
   createInitialAcls: async () => {},
   bootstrapMesh: async () => {},
   apply: async () => {},
@@ -108,11 +120,7 @@ const withoutTasks = (onEstablished: () => void): Partial<LeaderLoopOptions> => 
 });
 
 /** Creates the background tasks of a leader, such as autopilot and the replicators. */
-function createRoutines(
-  setup: ServerSetup,
-  options: LeaderOptions,
-  migrate: () => Promise<void>,
-): LeaderRoutines {
+function createRoutines(setup: ServerSetup, options: LeaderOptions): LeaderRoutines {
   const { raft, writes } = options;
   return new LeaderRoutines({
     ...setup,
@@ -121,7 +129,6 @@ function createRoutines(
     gates: raft.gates,
     tokens: () => setup.currentConfig().tokens,
     temporaryMarksMax: setup.rules.temporaryMarksMax,
-    migrateIntentions: migrate,
     apply: writes.applyOrThrow,
     applyWithinQuota: async (command) => void valueOf(await writes.applyWithinQuota(command)),
     onContact: (lastContactMs) => setup.metrics.sampleLastContact(lastContactMs),

@@ -9,7 +9,7 @@ import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../.
 import { useOfToken } from "../../rpc/top/index.ts";
 import { BackupSchedule } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { omitsAuthMethods, runsConsul } from "../gates/feature-gates.ts";
+import { runsConsul } from "../gates/feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import type { ServerPermissions } from "../routing/server-permissions.ts";
 import { diskSpool, memorySpool, ServerSnapshots } from "../rpc-port/snapshot-endpoint.ts";
@@ -144,7 +144,6 @@ export function createVerifier(
       name: config.nodeName,
       isVoter: consensus.members.some(({ id, isVoter }) => id === self.id && isVoter),
       runsConsul: false,
-      omitsAuthMethods: false,
     }),
     otherServers: () =>
       consensus.members
@@ -157,7 +156,6 @@ export function createVerifier(
             name: known?.name ?? id,
             isVoter,
             runsConsul: runsConsul(known),
-            omitsAuthMethods: omitsAuthMethods(known),
           };
         }),
     call: (server, method, args, options) => rpc.call(server, method, args, options),

@@ -373,7 +373,7 @@ function compareSources(...both: readonly ReadonlyMap<string, string>[]): string
 }
 
 /**
- * Describes a change in the intentions table of Consul 1.8, which has a record for each source. It
+ * Describes a change in the legacy table of intentions, which has a record for each source. It
  * counts as a change of the destination, without a value.
  */
 function describeLegacyIntention({

@@ -23,16 +23,10 @@ export {
 } from "./describe-changes.ts";
 export { decodeEntryBytes, decodeRecordBytes, recordDecoder } from "./record-decoder.ts";
 export { commonLengthOf, escapeKeyPart, foldCase } from "./keys.ts";
-export {
-  finishMigrationCommand,
-  legacyIntentionCommand,
-  legacyIntentionsCommand,
-} from "./mesh/legacy-intention-commands.ts";
+export { finishMigrationCommand, migratedEntriesOf } from "./legacy/intention-migration.ts";
 export {
   entriesAfterConsul116,
-  entriesAfterConsul18,
   keysWithTtl,
-  queriesWithExpressions,
   recordsWithTemplatedPolicies,
   type RecordFinder,
 } from "./later-records.ts";
@@ -46,12 +40,7 @@ export {
   storageDemandsOf,
 } from "./log-command.ts";
 export { requireQuerySession } from "./catalog/prepared-query-write.ts";
-export {
-  compileQuery,
-  hasExpressions,
-  INVALID_TEMPLATE,
-  isTemplate,
-} from "./query-template/query-template.ts";
+export { compileQuery, INVALID_TEMPLATE, isTemplate } from "./query-template/query-template.ts";
 export { nodeInfo, nodeInfos } from "./catalog/node-info.ts";
 export { IndexView } from "./index-view.ts";
 export { ReadView } from "./read-view.ts";

@@ -2,26 +2,21 @@
  * Finds the records of a state that some versions of Consul would drop, or stop at. Each result
  * names a record and its feature.
  */
-import { laterFieldOf, newestFieldOf } from "../../mesh/config-entries/index.ts";
+import { newestFieldOf } from "../../mesh/config-entries/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
-import { oncePer, type ConfigEntry } from "../../model/index.ts";
-import { hasExpressions } from "./query-template/query-template.ts";
+import { oncePer } from "../../model/index.ts";
 import type { ReadView } from "./read-view.ts";
 
 export type RecordFinder = (view: ReadView) => readonly string[];
 
-function entriesWith(findField: (entry: ConfigEntry) => string | undefined): RecordFinder {
-  // A leader repeats the search each minute, so the result for each entry is cached.
-  const fieldOf = oncePer(findField);
-  return ({ configEntries }) =>
-    configEntries.stored().flatMap((entry) => {
-      const field = fieldOf(entry);
-      return field === undefined ? [] : [`${entry.Kind} ${entry.Name} (${field})`];
-    });
-}
+// A leader repeats the search each minute, so the result for each entry is cached.
+const fieldOf = oncePer(newestFieldOf);
 
-export const entriesAfterConsul18 = entriesWith(laterFieldOf);
-export const entriesAfterConsul116 = entriesWith(newestFieldOf);
+export const entriesAfterConsul116: RecordFinder = ({ configEntries }) =>
+  configEntries.stored().flatMap((entry) => {
+    const field = fieldOf(entry);
+    return field === undefined ? [] : [`${entry.Kind} ${entry.Name} (${field})`];
+  });
 
 export const recordsWithTemplatedPolicies: RecordFinder = ({ acl }) => [
   ...acl
@@ -37,12 +32,6 @@ export const recordsWithTemplatedPolicies: RecordFinder = ({ acl }) => [
     .filter(({ TemplatedPolicies }) => TemplatedPolicies?.length)
     .map(({ AccessorID }) => `token ${AccessorID} (TemplatedPolicies)`),
 ];
-
-export const queriesWithExpressions: RecordFinder = (view) =>
-  view
-    .preparedQueries()
-    .filter(hasExpressions)
-    .map(({ Name }) => `prepared query ${Name}`);
 
 /**
  * Finds the keys that have a TTL. It returns one result for all of them, because there can be

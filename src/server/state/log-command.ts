@@ -47,6 +47,7 @@ import {
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, ByteArena } from "../../encoding/msgpack/index.ts";
 import * as acl from "./acl/acl-write.ts";
+import { applyLegacyAcl } from "./legacy/acl-write.ts";
 import { applyAutopilot } from "./autopilot-write.ts";
 import { applyConnectCa, applyConnectCaLeaf } from "./mesh/ca-write.ts";
 import { applyCoordinates, deregister, register } from "./catalog/catalog-write.ts";
@@ -130,7 +131,7 @@ export const COMMANDS: { readonly [T in Command["type"]]: CommandRow<BodyOf<T>> 
   KVS: row(2, msgpackCodec(KvsRequest), applyKvs, demand.ofKvs, "fsm.kvs"),
   Session: row(3, msgpackCodec(SessionRequest), applySession, demand.ofSession, "fsm.session"),
   // Only Consul servers propose this command and `Resource`.
-  ACL: row(4, OPAQUE_RECORD, acl.applyLegacyAcl, demand.ofBody, "fsm.acl"),
+  ACL: row(4, OPAQUE_RECORD, applyLegacyAcl, demand.ofBody, "fsm.acl"),
   Tombstone: row(5, msgpackCodec(TombstoneRequest), reapTombstones, demand.nothing, "fsm.tombstone"),
   CoordinateBatchUpdate: row(6, msgpackCodec(CoordinateBatch), applyCoordinates,
     demand.ofCoordinates, "fsm.coordinate.batch-update", { isIgnorable: true }),

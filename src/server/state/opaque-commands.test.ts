@@ -1,10 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import {
-  legacyProviderIdOf,
-  type OpaqueCommandType,
-  type OpaqueRecord,
-} from "../../model/index.ts";
+import { type OpaqueCommandType, type OpaqueRecord } from "../../model/index.ts";
+import { legacyProviderIdOf } from "./legacy/ca-key.ts";
 import { decodeCommand } from "./log-command.ts";
 import { decodeSnapshot } from "./snapshot/snapshot-decode.ts";
 import { Store } from "./store.ts";

@@ -362,7 +362,7 @@ export class ReadView extends TrackingView {
   }
 
   get configEntries(): ConfigEntryView {
-    return new ConfigEntryView(() => this.table("configEntries"), this.intentions);
+    return new ConfigEntryView(() => this.table("configEntries"));
   }
 
   get intentions(): IntentionView {
@@ -407,9 +407,6 @@ export class ReadView extends TrackingView {
     return this.table("virtualIps")
       .rows.values()
       .map(({ Service }) => Service);
-  }
-  hasSystemMetadata(): boolean {
-    return this.partOf("systemMetadata", dependency.hasSystemMetadata()).size > 0;
   }
 
   autopilot(): AutopilotConfig | undefined {

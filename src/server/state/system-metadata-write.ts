@@ -6,9 +6,7 @@ import { indexRow } from "./tables.ts";
 import { dependency } from "./watch-registry.ts";
 import type { WriteTx } from "./write-tx.ts";
 
-/**
- * Returns the command that sets a key. Propose it only while the gate "system metadata" is open.
- */
+/** Returns the command that sets a key. */
 export const systemMetadataCommand = (Key: string, Value: string): Command => ({
   type: "SystemMetadata",
   body: { Datacenter: "", Op: "upsert", Entry: { Key, Value, CreateIndex: 0, ModifyIndex: 0 } },
@@ -56,8 +54,7 @@ function noteChange(
   const hasEntries = tx.tables.systemMetadata.size > 0;
   if (hasEntries === hadEntries) return;
 
-  tx.invalidate(dependency.hasSystemMetadata());
-  // Without system metadata, the wildcards of gateways follow the rules of Consul 1.8. So their
-  // services can change now, which must end the blocking queries for them.
+  // Rollcall 3.0.0 raises this index here, because its wildcards of gateways depend on whether there
+  // is system metadata. All servers must get the same indexes from the same log.
   if (tx.tables.indexes.get(indexRow.gatewayServices)) tx.bump(indexRow.gatewayServices);
 }

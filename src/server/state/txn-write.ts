@@ -31,7 +31,7 @@ import {
   putService,
 } from "./catalog/catalog-write.ts";
 import { deletesMisspelledInstance, MISSING_SERVICE } from "./catalog/check-spelling.ts";
-import { applyIntentionOfTxn } from "./mesh/legacy-intention-write.ts";
+import { applyIntentionOfTxn } from "./legacy/intention-write.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { applyKvs } from "./kv/kv-write.ts";
 import { getText } from "./opaque-record.ts";

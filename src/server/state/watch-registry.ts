@@ -23,7 +23,6 @@ export const dependency = {
   preparedQuery: (id: string): string => `query\0${id}`,
   /** One key of the system metadata. The table as a whole changes with each deleted token. */
   systemMetadata: (key: string): string => `system metadata\0${key}`,
-  hasSystemMetadata: (): string => "existence of system metadata",
   changes: (): string => "recorded changes",
   /** The dependency on any change of a catalog that was imported from a peer. */
   imported: (): string => "imported catalogs",

@@ -35,8 +35,6 @@ export interface VerifiedServer extends RemoteServer {
   readonly id: string;
   readonly isVoter: boolean;
   readonly runsConsul: boolean;
-  /** Whether the server's snapshots leave out auth methods that its state contains. */
-  readonly omitsAuthMethods: boolean;
 }
 
 export interface CompareOptions extends RecordingOptions {
@@ -237,9 +235,7 @@ async function compareSnapshot(
       // They cannot confirm which side is right, so the difference is ignored when the servers with
       // equal states are counted.
       differences.delete(NODE_INDEXES);
-      const isUnclear =
-        (difference !== undefined && differences.size === 0) ||
-        (server.omitsAuthMethods && differences.has("aclAuthMethods"));
+      const isUnclear = difference !== undefined && differences.size === 0;
       const group = isUnclear ? undefined : groupOf(differences);
       return { server, index, difference, group, tables: undefined };
     } finally {

@@ -39,8 +39,8 @@ function snapshotOf(store: Store) {
 }
 
 /**
- * @param layout one word for each server, of which the first coordinates: `rollcall`, `consul` or
- *   `1.8`, with any of `+KEY` (an extra key), `/down`, `/nonvoter` and `/damaged`
+ * @param layout one word for each server, of which the first coordinates: `rollcall` or
+ *   `consul`, with any of `+KEY` (an extra key), `/down`, `/nonvoter` and `/damaged`
  */
 function createCluster(layout: string) {
   const marked: string[] = [];
@@ -53,11 +53,8 @@ function createCluster(layout: string) {
     for (const [, key = ""] of word.matchAll(/\+(\w+)/g)) store.apply(1, kvs("set", key, {}));
     const name = `s${at + 1}`;
     const isVoter = !word.includes("/nonvoter");
-    const programs = {
-      runsConsul: /^(consul|1\.8)/.test(word),
-      omitsAuthMethods: word.startsWith("1.8"),
-    };
-    return { id: name, name, address: name, isVoter, ...programs, word, store };
+    const runsConsul = word.startsWith("consul");
+    return { id: name, name, address: name, isVoter, runsConsul, word, store };
   });
   const reach = ({ address }: { readonly address: string }) => {
     const server = servers.find((one) => one.address === address);
@@ -159,19 +156,6 @@ test("names no correct server if a write removes the difference before Consul is
   };
   expect(await verdicts()).toBe("equal equal equal");
   expect(marked).toEqual([]);
-});
-
-test.each([
-  ["rollcall 1.8 1.8", "no-majority no-majority no-majority"],
-  ["rollcall rollcall 1.8", "equal equal no-majority"],
-  ["rollcall consul consul", "repairing equal equal"],
-])("does not trust the auth methods in snapshots of Consul 1.8: %s", async (layout, expected) => {
-  const { stores, verdicts } = createCluster(layout);
-  const body = { AuthMethods: [{ Name: "second", Type: "jwt" }] };
-  for (const [at, word] of layout.split(" ").entries()) {
-    if (word === "rollcall") stores[at]?.apply(1, { type: "ACLAuthMethodSet", body });
-  }
-  expect(await verdicts()).toBe(expected);
 });
 
 test("names no server for the indexes of a node, which not all servers report", async () => {

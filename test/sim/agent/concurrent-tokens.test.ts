@@ -4,7 +4,6 @@
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
-import { TAGS_OF_CONSUL_18 } from "../../../src/server/consul-1.8-testkit.ts";
 import { startTestAgent } from "../../../src/agent/testkit.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
@@ -39,9 +38,7 @@ async function send(...request: Request): Promise<unknown> {
 
 beforeAll(async () => {
   const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${ROOT}" } }`;
-  // Only the table of Consul 1.8 lets an intention get another destination.
   agent = await startTestAgent(acl, {
-    serverRules: TAGS_OF_CONSUL_18,
     platform: simPlatform({ seed: "concurrent writes", hostname: "n1" }),
     argv: ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"],
   });
@@ -63,14 +60,9 @@ test("a token cannot replace a service that another one is registering", async (
   expect(await statusesOf(...writes)).toEqual([200, 403, 200]);
 });
 
-test.each([
-  ["a prepared query", "/v1/query", (Name: string) => ({ Name, Service: { Service: "web" } })],
-  [
-    "an intention",
-    "/v1/connect/intentions",
-    (DestinationName: string) => ({ SourceName: "api", DestinationName, Action: "deny" }),
-  ],
-])("a token cannot replace %s that another one is renaming", async (_, path, recordOf) => {
+test("a token cannot replace a prepared query that another one is renaming", async () => {
+  const path = "/v1/query";
+  const recordOf = (Name: string) => ({ Name, Service: { Service: "web" } });
   const { ID } = (await send(WEB, "POST", path, recordOf("web"))) as { ID: string };
   const statuses = await statusesOf(
     [ROOT, "PUT", `${path}/${ID}`, recordOf("db")],

@@ -144,7 +144,7 @@ const ARGUMENTS: { readonly [M in QueryName]: Choices<M> } = {
   "ConfigEntry.ResolveServiceConfig": { Name: SERVICES, Mode: ["", "transparent"], MeshGateway: MODE,
     UpstreamServiceNames: [[], [{ Peer: "", ServiceName: { Name: "db" } }]] },
   "DiscoveryChain.Get": { Name: SERVICES, EvaluateInDatacenter: ["", "dc2"], EvaluateInNamespace: [""],
-    EvaluateInPartition: ["", null], OverrideProtocol: ["", "http"], OverrideConnectTimeout: [0], OverrideMeshGateway: MODE },
+    EvaluateInPartition: [""], OverrideProtocol: ["", "http"], OverrideConnectTimeout: [0], OverrideMeshGateway: MODE },
   "Intention.Get": { IntentionID: ["", ...IDS],
     Exact: [{ SourcePeer: "", SourceName: "*", DestinationName: "web" }] },
   "Intention.List": { Legacy: [false, false, true] },

@@ -14,6 +14,7 @@ import { registration } from "../../../src/server/endpoints/testkit.ts";
 import * as state from "../../../src/server/state/index.ts";
 import { pick } from "../harness/pick.ts";
 import { drawRecord, MAP_KEY, TEXTS } from "./random-records.ts";
+import { legacyIntentionCommand } from "../../../src/server/state/legacy/testkit.ts";
 
 type Command = model.Command;
 
@@ -169,7 +170,7 @@ function drawEntryCommand(draw: Draw): Command {
 
 function drawIntention({ random, oneOf }: Draw): Command {
   if (random.float() < 0.15) return state.finishMigrationCommand();
-  return state.legacyIntentionCommand(oneOf("create", "update", "delete"), {
+  return legacyIntentionCommand(oneOf("create", "update", "delete"), {
     ...model.ZERO_INTENTION,
     ID: oneOf(...IDS),
     SourceNS: "default",

@@ -416,7 +416,7 @@ const OTHER_KEY = gossipKey(new Uint8Array(32).fill(7));
 const EVENTS = ["new-leader", "event:deploy", ""] as const;
 
 function agentTags(NodeID: string) {
-  const agent = { Datacenter: "dc1", Segment: "", NodeID, Build: "1.8.7:", Acls: "disabled" };
+  const agent = { Datacenter: "dc1", Segment: "", NodeID, Build: "1.16.4:", Acls: "disabled" };
   return agent as Parameters<typeof clientTags>[0];
 }
 

@@ -1,9 +1,9 @@
 /**
- * Log commands 4, 11, 17 to 20 and 23 to 28: ACL tokens, policies, roles, binding rules and auth
+ * Log commands 11, 17 to 20 and 23 to 28: ACL tokens, policies, roles, binding rules and auth
  * methods (Consul: agent/consul/state/acl.go).
  *
- * Links to policies and roles are stored with their current names. A legacy token (command 4) has
- * no accessor until a leader upgrades it. Only Consul 1.8 writes that command.
+ * Links to policies and roles are stored with their current names. A legacy token has no accessor
+ * until a leader upgrades it.
  *
  * Each version of Consul accepts only its own rules for a built-in policy. This store accepts all,
  * so that it follows any leader.
@@ -16,7 +16,6 @@ import {
   ANONYMOUS_ACCESSOR_ID,
   BUILT_IN_POLICIES,
   tokenHash,
-  zeroValue,
   type OpaqueRecord,
 } from "../../../model/index.ts";
 import { decodeGoText, type AnyValue } from "../../../encoding/msgpack/index.ts";
@@ -28,69 +27,11 @@ import type { WriteTx } from "../write-tx.ts";
 
 const decodeToken = recordDecoder(AclToken);
 
-function hashText(token: AclToken): string {
+/** Returns the hash of a token as a stored record has it. */
+export function hashText(token: AclToken): string {
   const hash = tokenHash(token);
   return decodeGoText(hash, 0, hash.length);
 }
-
-/**
- * Applies log command 4, an operation of the legacy ACL system.
- *
- * @returns the secret for a set or a bootstrap; for `bootstrap-init` whether a bootstrap is allowed
- */
-export function applyLegacyAcl(tx: WriteTx, request: OpaqueRecord): string | boolean | null {
-  const acl = getRecord(request, "ACL");
-  const op = getText(request, "Op");
-  switch (op) {
-    case "set":
-    case "force-set":
-      putToken(tx, tokenOfLegacy(acl), LEGACY);
-      return getText(acl, "ID");
-    case "delete":
-      tx.deleteOpaque("aclTokens", getText(acl, "ID"));
-      return null;
-    case "bootstrap-init":
-      return tx.tables.indexes.get(indexRow.aclBootstrap) === undefined;
-    case "bootstrap-now":
-      bootstrap(tx, tokenOfLegacy(acl), 0);
-      return getText(acl, "ID");
-    default:
-      throw refused(`Invalid ACL operation '${op}'`);
-  }
-}
-
-/** Converts a token of Consul before 1.4, which had no accessors and policies. */
-export function tokenOfLegacy(acl: OpaqueRecord): OpaqueRecord {
-  const Hash = hashText({
-    ...zeroValue(AclToken),
-    Description: getText(acl, "Name"),
-    Type: getText(acl, "Type"),
-    Rules: getText(acl, "Rules"),
-  });
-  return {
-    AccessorID: "",
-    AuthMethod: "",
-    CreateIndex: acl["CreateIndex"] ?? 0n,
-    CreateTime: ZERO_TIME_TEXT,
-    Description: acl["Name"] ?? "",
-    ExpirationTTL: 0n,
-    ExpirationTime: null,
-    Hash,
-    Local: false,
-    ModifyIndex: acl["ModifyIndex"] ?? 0n,
-    NodeIdentities: null,
-    Policies: null,
-    Roles: null,
-    Rules: acl["Rules"] ?? "",
-    SecretID: acl["ID"] ?? "",
-    ServiceIdentities: null,
-    Type: acl["Type"] ?? "",
-  };
-}
-/**
- * Go's encoding of the zero time.Time. The byte ff is not valid UTF-8 and is represented as U+DCFF.
- */
-const ZERO_TIME_TEXT = `\x01${"\0".repeat(12)}\udcff\udcff`;
 
 /** Applies log command 11, which creates the first management token. */
 export function applyAclBootstrap(tx: WriteTx, request: OpaqueRecord): null {
@@ -98,7 +39,8 @@ export function applyAclBootstrap(tx: WriteTx, request: OpaqueRecord): null {
   return null;
 }
 
-function bootstrap(tx: WriteTx, token: OpaqueRecord, resetIndex: number): void {
+/** Stores the first management token, and prevents further bootstraps. */
+export function bootstrap(tx: WriteTx, token: OpaqueRecord, resetIndex: number): void {
   const lastIndex = tx.tables.indexes.get(indexRow.aclBootstrap);
   if (lastIndex !== undefined) {
     if (resetIndex === 0) throw refused("ACL bootstrap no longer allowed");
@@ -122,7 +64,10 @@ const DEFAULT_OPTIONS: TokenWriteOptions = {
   requiresPrivileges: false,
   allowsMissingLinks: false,
 };
-const LEGACY: TokenWriteOptions = { ...DEFAULT_OPTIONS, isLegacy: true };
+
+/** Stores a token that may lack an accessor. */
+export const putLegacyToken = (tx: WriteTx, token: OpaqueRecord): void =>
+  putToken(tx, token, { ...DEFAULT_OPTIONS, isLegacy: true });
 
 /** Applies log command 17, which creates or updates tokens. */
 export function applyTokenSet(tx: WriteTx, request: OpaqueRecord): null {

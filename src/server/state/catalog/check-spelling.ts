@@ -13,8 +13,8 @@ import type { WriteTx } from "../write-tx.ts";
 export const MISSING_SERVICE = "Missing service registration";
 
 /**
- * Returns whether Consul aborts the changes of `tx`. Version 1.8, beside which there is no system
- * metadata, has no events.
+ * Returns whether Consul aborts the changes of `tx`. A log without system metadata can come from
+ * Consul 1.8, which has no events, and so never aborts.
  */
 export function* deletesMisspelledInstance(tx: WriteTx): Steps<boolean> {
   const { nodes, services, checks } = tx.tables;

@@ -1,6 +1,7 @@
 /** Log commands 13 ConnectCA and 21 ConnectCALeaf (Consul: agent/consul/state/connect_ca.go). */
 import { refused } from "../../../errors/index.ts";
-import { legacyProviderIdOf, type OpaqueRecord } from "../../../model/index.ts";
+import { type OpaqueRecord } from "../../../model/index.ts";
+import { hasLegacyKey } from "../legacy/ca-key.ts";
 import { getIndex, getRecord, getRecords, getText } from "../opaque-record.ts";
 import { CA_CONFIG_KEY, indexRow } from "../tables.ts";
 import type { WriteTx } from "../write-tx.ts";
@@ -65,24 +66,9 @@ function setRootsAndConfig(tx: WriteTx, request: OpaqueRecord): boolean {
   const config = getRecord(request, "Config");
   const areRootsSet = setCaRoots(tx, request);
   if (!hasLegacyKey(tx, config)) return compareAndSetCaConfig(tx, config, tx.index);
-  // Consul 1.8 stores the configuration with the command's index plus 1, and its later commands
-  // expect that value in their compare-and-set.
+  // The leader that wrote this command stored the configuration with the command's index plus 1,
+  // and its later commands expect that value in their compare-and-set.
   return areRootsSet && compareAndSetCaConfig(tx, config, tx.index + 1);
-}
-
-/**
- * Returns whether the leader is Consul 1.8: a leader stores the key under the ID of its version
- * before it sets the roots.
- */
-function hasLegacyKey(tx: WriteTx, config: OpaqueRecord): boolean {
-  const settings = getRecord(config, "Config");
-  const key = {
-    privateKey: getText(settings, "PrivateKey"),
-    rootCert: getText(settings, "RootCert"),
-  };
-  return [true, false].some(
-    (isPrimary) => tx.tables.caProviderStates.get(legacyProviderIdOf(key, isPrimary)) !== undefined,
-  );
 }
 
 function compareAndSetCaConfig(tx: WriteTx, config: OpaqueRecord, index: number): boolean {

@@ -74,7 +74,7 @@ export function* applyConfigEntry(tx: WriteTx, request: OpaqueRecord): Steps<boo
 
 /**
  * Copies the protocol of `proxy-defaults` from its `Config`. An entry without a hash is from a
- * cluster with Consul 1.8, which has none.
+ * cluster whose servers did not know that field either, so it is stored without it.
  */
 function withProtocol(entry: OpaqueRecord): OpaqueRecord {
   if (getText(entry, "Kind") !== "proxy-defaults") return entry;
@@ -144,7 +144,7 @@ function* requireValidChange(tx: WriteTx, request: OpaqueRecord): Steps {
       ? undefined
       : decodeStoredEntry(asValidated(entry));
     const change = { kind, name: getText(entry, "Name"), next };
-    const entries = new ReadView(tx.tables).configEntries.withoutDerived();
+    const entries = new ReadView(tx.tables).configEntries;
     yield* requireValidForConsul(entries, change);
   } catch (error) {
     // Consul can read entries that this version cannot, such as those with integers above 2^53.

@@ -1,14 +1,11 @@
 /**
  * Reads of intentions: from the `service-intentions` entries, or before the migration from the
- * table of Consul 1.8.
+ * legacy table.
  */
 import { intentionMatcher, intentionsOf, WILDCARD } from "../../../mesh/intentions/index.ts";
 import {
   foldedNamesOf,
-  fromLegacyIntention,
-  hasLocalSource,
-  legacyIdOf,
-  toLegacyIntention,
+  oncePer,
   type Intention,
   type IntentionOrigin,
   type IntentionSide,
@@ -22,6 +19,11 @@ import type { Tables } from "../tables.ts";
 const KIND = "service-intentions";
 const decodeEntry = (record: OpaqueRecord): ServiceIntentions =>
   decodeStoredEntry(record) as ServiceIntentions;
+
+/** Removes the action that the legacy table stores as a substitute beside permissions. */
+const fromLegacyIntention = oncePer((one: Intention): Intention =>
+  one.Permissions?.length && one.Action !== "" ? { ...one, Action: "" } : one,
+);
 
 type TableName = "configEntries" | "intentions";
 
@@ -60,7 +62,7 @@ export class IntentionView {
   entries(): readonly ServiceIntentions[] {
     return this.#read("configEntries").rows.values(joinKey(KIND, "")).map(decodeEntry);
   }
-  /** Returns the records of the table of Consul 1.8, sorted by ID. */
+  /** Returns the records of the legacy table, sorted by ID. */
   legacyRecords(): readonly Intention[] {
     return this.#read("intentions").rows.values().map(decodeIntention);
   }
@@ -72,19 +74,14 @@ export class IntentionView {
       : this.legacyRecords().map(fromLegacyIntention);
   }
 
-  /**
-   * Returns the intention with this ID. An intention without an ID is found by the substitute ID
-   * that agents of Consul 1.8 have received for it.
-   */
+  /** Returns the intention with this ID. Only those that were created by ID have one. */
   find(id: string): Intention | undefined {
     if (this.origin === "legacy") {
       const record = this.#read("intentions").get(foldCase(id));
       return record && fromLegacyIntention(decodeIntention(record));
     }
     const entry = this.entryWithId(id);
-    if (entry !== undefined) return intentionsOf(entry).find(({ ID }) => ID === id);
-    const named = this.all().find((one) => legacyIdOf(one) === id && hasLocalSource(one));
-    return named && fromLegacyIntention(toLegacyIntention(named));
+    return entry && intentionsOf(entry).find(({ ID }) => ID === id);
   }
 
   /**

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { timeAt } from "../../../encoding/go/index.ts";
 import { ZERO_INTENTION, ZERO_SOURCE_INTENTION, type Command } from "../../../model/index.ts";
 import { configEntryCommand, intentionCommand } from "./config-entry-commands.ts";
-import { legacyIntentionCommand } from "./legacy-intention-commands.ts";
+import { legacyIntentionCommand } from "../legacy/testkit.ts";
 import { decodeCommand } from "../log-command.ts";
 import { Store } from "../store.ts";
 

@@ -8,7 +8,7 @@ import { refused } from "../../../errors/index.ts";
 import { configEntryHash, IntentionMutation, type OpaqueRecord } from "../../../model/index.ts";
 import { configEntryCommand } from "./config-entry-commands.ts";
 import { applyConfigEntry } from "./config-entry-write.ts";
-import { applyLegacyIntention } from "./legacy-intention-write.ts";
+import { applyLegacyIntention } from "../legacy/intention-write.ts";
 import { getRecord, getText } from "../opaque-record.ts";
 import { ReadView } from "../read-view.ts";
 import { recordDecoder } from "../record-decoder.ts";

@@ -5,7 +5,7 @@ import { RollcallError } from "../../../errors/index.ts";
 import { ZERO_QUERY, type PreparedQuery } from "../../../model/index.ts";
 import { startCpuTimer } from "../../../platform/testkit.ts";
 import { parseTemplate, renderTemplate } from "./template-expression.ts";
-import { compileQuery, hasExpressions } from "./query-template.ts";
+import { compileQuery } from "./query-template.ts";
 
 function template(
   service: Partial<PreparedQuery["Service"]>,
@@ -93,19 +93,6 @@ test.each(RECORDED)("renders like Consul: $text", ({ text, rendered, refused }) 
     const error = `failed compiling template: ${refused.replace(OWN_WORDS, "")}`;
     expect(() => renderedFor(text)).toThrow(error);
   }
-});
-
-test.each([
-  ["web-${name.suffix}-${ match(1) }${agent.segment}", false],
-  ["$${1 + 2}", false],
-  ["$$${1 + 2}", true],
-  ["${true}", true],
-  ["${match(08)}", true],
-  ["${match(1,)}", true],
-  ['${name.suffix == "" ? "a" : "b"}', true],
-])("%s has expressions that earlier versions may read differently: %s", (text, expected) => {
-  expect(hasExpressions(template({ Tags: [text] }))).toBe(expected);
-  expect(hasExpressions(template({ Tags: [text] }, { Type: "" }))).toBe(false);
 });
 
 test.each([

@@ -74,26 +74,6 @@ export function requireValidTemplate(query: PreparedQuery): void {
   }
 }
 
-/**
- * Matches the parts of a template that need no operators: an escaped dollar, a variable, or a group
- * of the regular expression.
- */
-const PLAIN_PART = /\$\$|\$\{ *(?:(?:name|agent)\.[a-z]+|match\( *(?:0|[1-9][0-9]{0,8}) *\)) *\}/g;
-
-/**
- * Returns whether the query is a template that does more than insert parts of the name. Consul 1.8
- * refuses many such templates, and calculates others differently.
- */
-export function hasExpressions(query: PreparedQuery): boolean {
-  if (!isTemplate(query)) return false;
-  let isFound = false;
-  mapTexts(query.Service, (text) => {
-    isFound ||= text.replace(PLAIN_PART, " ").includes("${");
-    return text;
-  });
-  return isFound;
-}
-
 function requireSmallTemplate({ Service }: PreparedQuery): void {
   let expressionChars = 0;
   mapTexts(Service, (text) => {

@@ -12,7 +12,7 @@ import {
   ByteArena,
   viewOf,
 } from "../../../encoding/msgpack/index.ts";
-import { tokenOfLegacy } from "../acl/acl-write.ts";
+import { tokenOfLegacy } from "../legacy/acl-write.ts";
 import { nodeOf } from "../catalog/catalog-write.ts";
 import { concatBytes, readChunkingState } from "../command-chunks.ts";
 import { foldCase, joinKey } from "../keys.ts";
@@ -287,7 +287,7 @@ function raiseIndex({ indexes }: Tables, index: number, ...rows: readonly string
 
 function putRegistration(content: SnapshotContent, request: RegisterRequest): void {
   const tables = tablesOfPeer(content.tables, request.PeerName ?? "");
-  // Snapshots before Consul 1.8.3 lack the indexes of nodes. Consul uses that of the header.
+  // Old snapshots lack the indexes of nodes. Consul uses that of the header.
   const { lastIndex } = content;
   const node = nodeOf(
     request.CreateIndex ? request : { ...request, CreateIndex: lastIndex, ModifyIndex: lastIndex },

@@ -1,7 +1,7 @@
 /**
  * The names of index rows in snapshots. Consul 1.16 has the rows of the catalog once for each peer,
  * as `peer.NAME:ROW`, where `~` is the local cluster. The state store has one index table for each
- * catalog, with the names of Consul 1.8.
+ * catalog, whose names have no such prefix. Old snapshots have none either.
  */
 import { foldCase } from "../keys.ts";
 import { indexRow, tablesOfPeer, type Tables } from "../tables.ts";
@@ -16,12 +16,10 @@ const DERIVED =
   /^(node\.|node_last_extinction$|kind_service_names|mesh-topology$|service-virtual-ips\.)/;
 
 export function* indexRowsOf(tables: Tables): Generator<readonly [name: string, value: number]> {
-  // System metadata exists exactly in the states that Consul 1.8 cannot restore.
-  const hasPeerRows = tables.systemMetadata.size > 0;
   for (const [row, value] of tables.indexes.entries()) {
     // Consul's snapshots omit this row: a restore derives it from the Autopilot configuration.
     if (row === indexRow.autopilot) continue;
-    yield [hasPeerRows && OF_CATALOG.test(row) ? `peer.~:${row}` : row, value];
+    yield [OF_CATALOG.test(row) ? `peer.~:${row}` : row, value];
   }
   for (const [peer, { indexes }] of tables.imported) {
     for (const [row, value] of indexes.entries()) yield [`peer.${peer}:${row}`, value];

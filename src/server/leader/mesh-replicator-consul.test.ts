@@ -20,13 +20,9 @@ import { endpointsUnderTest } from "../endpoints/testkit.ts";
 import type { GateName } from "../gates/feature-gates.ts";
 import { decodeCommand, encodeCommand, finishMigrationCommand, Store } from "../state/index.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
+import { legacyIntentionCommand } from "../state/legacy/testkit.ts";
 
 const WITH_CONSUL_1_16: readonly GateName[] = ["unvalidated config entries"];
-const WITH_CONSUL_1_8: readonly GateName[] = [
-  ...WITH_CONSUL_1_16,
-  "service-intentions",
-  "config entries of Consul 1.16",
-];
 
 type Primary = Pick<ReturnType<typeof endpointsUnderTest>, "platform" | "delegate">;
 
@@ -36,9 +32,8 @@ function startSecondary(
   store = new Store(),
 ) {
   const gates = {
-    closed,
-    isOpen: (name: GateName): boolean => !gates.closed.includes(name),
-    blockerOf: (name: GateName) => (gates.isOpen(name) ? undefined : "old"),
+    isOpen: (name: GateName): boolean => !closed.includes(name),
+    blockerOf: (name: GateName) => (gates.isOpen(name) ? undefined : "s2"),
   };
   const replicator = new MeshReplicator({
     platform,
@@ -60,7 +55,6 @@ function startSecondary(
   });
   return Object.assign(replicator, {
     store,
-    gates,
     errors: () => replicator.states.map(({ LastError }) => LastError),
   });
 }
@@ -130,36 +124,6 @@ test.each([
   },
 );
 
-test("beside a server of Consul 1.8, copies what it can store, reports the rest, and migrates after it has left", async () => {
-  const primary = recordedPrimary();
-  using secondary = startSecondary(primary, WITH_CONSUL_1_8);
-  await primary.platform.clock.run(20_000);
-  expect(summaryOf(secondary.store)).toEqual(["web api HTTP", "web db allow", "web jwt deny"]);
-  expect(
-    secondary.store
-      .view()
-      .configEntries.stored()
-      .map(({ Kind }) => Kind),
-  ).toEqual(["proxy-defaults", "service-resolver", "service-splitter"]);
-  expect(secondary.errors()).toEqual([
-    'mesh "mesh": Server old runs Consul 1.8, which does not support mesh (and 4 more)',
-    "",
-  ]);
-  expect(secondary.states).toMatchObject([{ Written: 3 }, { Written: 3 }]);
-  secondary.gates.closed = [];
-  await primary.platform.clock.run(120_000);
-  expect(summaryOf(secondary.store)).toEqual([
-    "pay api allow",
-    "web api HTTP",
-    "web db allow",
-    "web jwt allow",
-  ]);
-  expect([secondary.store.view().intentions.legacyRecords(), secondary.errors()]).toEqual([
-    [],
-    ["", ""],
-  ]);
-});
-
 function primaryUnderTest() {
   const server = endpointsUnderTest();
   const write = (Op: "create" | "delete", SourceName: string, ID = "") => {
@@ -175,17 +139,60 @@ function primaryUnderTest() {
   return { ...server, clock: server.platform.clock, write };
 }
 
+const legacyIntention = (op: "create" | "delete", SourceName: string) =>
+  legacyIntentionCommand(op, {
+    ...ZERO_INTENTION,
+    ID: SourceName,
+    SourceNS: "default",
+    SourceName,
+    DestinationNS: "default",
+    DestinationName: "db",
+    Action: "deny",
+  });
+
+test.each(["has", "has not"])(
+  "replaces its legacy table with the intentions of a primary datacenter that %s migrated",
+  async (state) => {
+    const primary = primaryUnderTest();
+    const store = new Store();
+    store.apply(1, legacyIntention("create", "deleted"));
+    primary.apply(legacyIntention("create", "web"));
+    if (state === "has") await primary.write("create", "api");
+    else primary.apply(legacyIntention("create", "api"));
+    using _secondary = startSecondary(primary, [], store);
+    await primary.clock.run(3000);
+    const { intentions } = store.view();
+    expect([intentions.origin, intentions.legacyRecords()]).toEqual(["config", []]);
+    expect(summaryOf(store)).toEqual(["api db deny", "web db deny"]);
+  },
+);
+
 test("a datacenter that has migrated follows the table of a primary one that has not", async () => {
   const primary = primaryUnderTest();
   const store = new Store();
   store.apply(1, finishMigrationCommand());
-  using _secondary = startSecondary(primary, [], store);
-  const ID = await primary.write("create", "web");
+  using _secondary = startSecondary(primary, WITH_CONSUL_1_16, store);
+  primary.apply(legacyIntention("create", "web"));
   await primary.clock.run(3000);
-  expect([store.view().intentions.origin, summaryOf(store)]).toEqual(["config", ["web db deny"]]);
-  await primary.write("delete", "web", ID);
+  expect(summaryOf(store)).toEqual(["web db deny"]);
+  primary.apply(legacyIntention("delete", "web"));
   await primary.clock.run(3000);
   expect(summaryOf(store)).toEqual([]);
+});
+
+test("beside a server of Consul, keeps its table until the primary datacenter has migrated", async () => {
+  const primary = primaryUnderTest();
+  const store = new Store();
+  store.apply(1, legacyIntention("create", "web"));
+  primary.apply(legacyIntention("create", "web"));
+  using secondary = startSecondary(primary, WITH_CONSUL_1_16, store);
+  await primary.clock.run(3000);
+  expect([store.view().intentions.origin, summaryOf(store)]).toEqual(["legacy", ["web db deny"]]);
+  expect(secondary.errors()[1]).toContain("upgrade all servers of the primary datacenter");
+  await primary.write("create", "api");
+  await primary.clock.run(60_000);
+  expect(summaryOf(store)).toEqual(["api db deny", "web db deny"]);
+  expect(secondary.errors()).toEqual(["", ""]);
 });
 
 test("copies an intention that was created again, with another ID, between two rounds", async () => {
@@ -204,6 +211,7 @@ test("copies an intention that was created again, with another ID, between two r
 
 test("beside a server of Consul, finds an order in which each write is valid", async () => {
   const primary = primaryUnderTest();
+  primary.apply(finishMigrationCommand());
   const put = (entry: object) =>
     primary.delegate.call("ConfigEntry.Apply", {
       Datacenter: "",
@@ -224,8 +232,8 @@ test("beside a server of Consul, finds an order in which each write is valid", a
       .configEntries.stored()
       .map(({ Name, CreateIndex }) => [Name, CreateIndex]),
   ).toEqual([
-    ["a", 3],
-    ["b", 2],
+    ["a", 4],
+    ["b", 3],
   ]);
   expect(secondary.errors()).toEqual(["", ""]);
 });

@@ -5,8 +5,8 @@
 import type { Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import {
-  legacyIntentionText,
   SYSTEM_METADATA,
+  type Intention,
   type IntentionOrigin,
   type OpaqueRecord,
 } from "../../../model/index.ts";
@@ -68,6 +68,11 @@ function putIntention(tx: WriteTx, intention: OpaqueRecord): void {
     Precedence: BigInt(precedence(intention)),
   });
 }
+
+/** Names an intention in an error, as Consul does. */
+const legacyIntentionText = (one: Intention): string =>
+  `${(one.Action || "deny").toUpperCase()} ${one.SourceNS}/${one.SourceName} => ` +
+  `${one.DestinationNS}/${one.DestinationName} (ID: ${one.ID}, Precedence: ${one.Precedence})`;
 
 /**
  * Returns the precedence of an intention, from 1 to 9. Exact names rank above wildcards, in the

@@ -1,4 +1,4 @@
-/** Builds the log commands that write the intentions table of Consul 1.8. */
+/** Builds the log commands that wrote the legacy table of intentions. */
 import { Intention, pointer, struct, text, type Command } from "../../../model/index.ts";
 import { commandBuilder } from "../acl/acl-commands.ts";
 
@@ -16,10 +16,6 @@ export const legacyIntentionCommand = (
   Op: "create" | "update" | "delete",
   intention: Intention,
 ): Command => request({ Datacenter: "", Op, Intention: intention, Token: "" });
-
-/** Empties the table, and makes the `service-intentions` entries take effect. */
-export const finishMigrationCommand = (): Command =>
-  request({ Datacenter: "", Op: "delete-all", Intention: null, Token: "" });
 
 const withoutContent = (intention: Intention): Intention => ({
   ...intention,

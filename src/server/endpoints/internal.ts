@@ -16,6 +16,7 @@ import { KeyedQueue } from "../../platform/index.ts";
 import type { Answer, NodeDump, QueryOptions, ServiceDump } from "../../rpc/index.ts";
 import { canReadInstance, readablePart, summarizeInPortions } from "../access/index.ts";
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
+import { gatewayIndex } from "./gateway-services.ts";
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
 import { listChanges } from "./history.ts";
 import { joinInstances } from "./instance-join.ts";
@@ -60,6 +61,14 @@ const instanceFilter = (Filter: string, caller: ResolvedToken | undefined) =>
   readableFilter<CheckServiceNode>(instanceFilters, Filter, caller, (reader, { Node, Service }) =>
     canReadInstance(reader, Node.Node, Service.Service),
   );
+
+/**
+ * Whether a dump has a gateway with services. The agent adds those services to its summaries, so a
+ * blocking query for such a dump must also return when the config entries change.
+ */
+const hasGateway = oncePer((instances: readonly CheckServiceNode[]) =>
+  instances.some(({ Service }) => /^(ingress|terminating)-gateway$/.test(Service.Kind)),
+);
 
 export const internalHandlers: Handlers<"Internal"> = {
   "Internal.AssignManualServiceVIPs": async ({ store, apply }, { Service: Name, ManualVIPs }) => {
@@ -110,10 +119,16 @@ export const internalHandlers: Handlers<"Internal"> = {
         const catalogs = PeerName === "" ? view.importedCatalogs() : [view.ofPeer(PeerName)];
         const ImportedNodes = yield* instancesOf(catalogs, imported.matches);
         const Nodes = PeerName === "" ? yield* instancesOf([view], local.matches) : [];
+        if (hasGateway(Nodes)) view.table("configEntries");
         return { Nodes, ...(ImportedNodes.length > 0 ? { ImportedNodes } : {}) };
       },
-      index: (indexes) =>
-        PeerName === "" ? indexWithImports(indexes) : index(indexes.ofPeer(PeerName)),
+      index: (indexes, { Nodes }) =>
+        PeerName === ""
+          ? Math.max(
+              indexWithImports(indexes),
+              hasGateway(Nodes) ? gatewayIndex(indexes) : indexes.index(indexRow.gatewayServices),
+            )
+          : index(indexes.ofPeer(PeerName)),
     };
   }),
   "Internal.CatalogOverview": queryHandler(() => ({

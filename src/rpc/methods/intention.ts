@@ -33,7 +33,9 @@ import { BLOCKING_READ, READ, WRITE } from "./traits.ts";
 type Op = "create" | "update" | "upsert" | "delete";
 const ApplyRequest = struct("IntentionRequest", {
   Datacenter: text(),
-  Intention: pointer(Intention),
+  // `SourcePeer` is sent even if it is empty, as in Consul. Rollcall 3.0.0 takes a request without
+  // it for that of an outdated agent.
+  Intention: pointer(struct("Intention", { ...Intention.properties, SourcePeer: text() })),
   Mutation: extension(any()),
   Op: text<Op>(),
   Token: text(),

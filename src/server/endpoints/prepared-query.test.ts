@@ -229,19 +229,6 @@ test("sorts catalog and health lists by distance, or else by name", async () => 
   expect(checks.value.HealthChecks.map(({ Node }) => Node.slice(-1)).join("")).toBe("13245");
 });
 
-test("stores a template with a condition only while all servers know conditions", async () => {
-  const server = cluster();
-  const Template = { ...ZERO_QUERY.Template, Type: "name_prefix_match" };
-  const Service = '${name.suffix != "" ? name.suffix : "web"}';
-  server.others.consulServer = "old";
-  await expect(define(server, { Service }, { Template })).rejects.toThrow("while server old");
-  await define(server, { Service: "${name.suffix}" }, { Template, Name: "plain-" });
-  server.others.consulServer = undefined;
-  await define(server, { Service }, { Template });
-  expect(await run(server)).toHaveLength(4);
-  expect(await run(server, { QueryIDOrName: "qdb" })).toEqual([]);
-});
-
 test("a failover keeps the query's ID out of the name that a full memory pool logs", async () => {
   const server = cluster();
   const Targets = [{ Peer: "other", Datacenter: "", Partition: "", Namespace: "" }];

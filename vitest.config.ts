@@ -6,9 +6,9 @@ import { SummaryReporter } from "./scripts/test/summary-reporter.ts";
 
 export default defineConfig(({ mode }) => {
   // `npm test -- PATH` runs the tests in that path, also those that the quick suite leaves out.
-  const namesPaths =
-    mode === "quick" && parseCLI(["vitest", ...process.argv.slice(2)]).filter.length > 0;
-  const suite = suiteOf(namesPaths ? "test" : mode);
+  const { filter, options } = parseCLI(["vitest", ...process.argv.slice(2)]);
+  const namesPaths = mode === "quick" && filter.length > 0;
+  const suite = suiteOf(namesPaths ? "test" : mode, { hasTagFilter: "tagsFilter" in options });
 
   return {
     test: {

@@ -24,6 +24,10 @@ const VITEST = `
   appendFileSync(CALLS, ["FULL_SIZE=" + FULL_SIZE, "vitest", ...process.argv.slice(2)].join(" ") + "\\n");
   if (FAILING === "vitest") process.exit(3);`;
 
+/** Reports the file in `CHANGED` as the only change. */
+const GIT = `#!/bin/sh
+  printf '%s\\0' "$CHANGED"`;
+
 const BUNDLE = `
   import { appendFileSync, mkdirSync } from "node:fs";
   appendFileSync(process.env.CALLS, "bundle\\n");
@@ -47,10 +51,13 @@ const FILES = {
   "src/config/key-effects/testkit.ts": "",
   "test/sim/features/history.test.ts": "",
   "ui/package.json": "{}",
+  "ui/src/main.tsx": "",
+  "bench/run.ts": "",
+  "path/git": GIT,
   "test/interop/ui/web-ui.test.ts": "",
 };
 
-/** Creates the checkout in a path with a space. Its `PATH` has no program but npm. */
+/** Creates the checkout in a path with a space. Its `PATH` has no programs but npm and git. */
 export function createCheckout() {
   const root = mkdtempSync(join(tmpdir(), "rollcall wörk-"));
   onTestFinished(() => rmSync(root, { recursive: true }));

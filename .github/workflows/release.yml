@@ -1,4 +1,4 @@
-# For each tag `v…`: runs the gate and the nightly suite, builds the release with the same script as on any other machine, attests its files, and publishes them.
+# For each tag `v…`: runs the gate, the extended suite and the affected nightly parts, builds the release with the same script as on any other machine, attests its files, and publishes them.
 # scripts/release/publish.sh names the secrets and variables for the npm packages, the image and the chart.
 name: release
 on:
@@ -10,7 +10,7 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
     with:
-      all-parts: true
+      is-release: true
   release:
     needs: test
     runs-on: ubuntu-24.04

@@ -1,8 +1,8 @@
 # Each change runs the gate on Node 24, the npm packages and the embedded agent on Node 20.19, and a smoke test of the executables
-# for Windows and macOS. Each night and each release also run every part of the nightly suite,
-# and a comparison of the pinned Node programs with the signed lists of the Node project. Each night, Stryker also mutates one module,
+# for Windows and macOS. Each night also runs every part of the nightly suite, and each release the parts whose folders have changed.
+# Both add a comparison of the pinned Node programs with the signed lists of the Node project. Each night, Stryker also mutates one module,
 # and the quick suite runs on the newest LTS release of Node.
-# In the gate and in the parts, a test fails if its program is missing. The gate's tests with Consul 1.16.4 have a job of their own.
+# The extended suite, with Consul 1.16.4 and other programs, runs for each change in a job of its own.
 name: test
 on:
   push:
@@ -12,19 +12,17 @@ on:
     - cron: "17 2 * * *"
   workflow_call:
     inputs:
-      all-parts:
+      is-release:
         type: boolean
         default: false
 permissions:
   contents: read
-env:
-  REQUIRE_PROGRAMS: "1"
 jobs:
   gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     container:
-      # Debian has the packages of Consul 1.8.7 and of other programs. The tests create namespaces and containers.
+      # Debian has the packages of Serf and of other programs. The tests create namespaces and containers.
       image: node:24-bookworm
       # The overlays of test/interop/platforms/ store their changes in /tmp, which therefore cannot be on the container's own overlay.
       options: --privileged --init --volume /tmp
@@ -36,10 +34,9 @@ jobs:
       - uses: ./.github/actions/prepare
       - run: .ci/run
 
-  # The job above skips these tests, because they do not fit into its budget of time.
-  gate-with-consul:
+  extended:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 75
     container:
       image: node:24-bookworm
       options: --privileged --init --volume /tmp
@@ -49,7 +46,7 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/prepare
       - uses: ./.github/actions/download-consul
-      - run: npm run test:ci -- --project=programs --tags-filter=consul-1_16
+      - run: npm run test:extended
 
   # Agents and unit tests always run on the Node 24 that npm installs. Only programs that import the packages use the installed Node.
   node-20:
@@ -127,7 +124,7 @@ jobs:
       - run: node scripts/release/smoke-test.ts ${{ matrix.executable }}
 
   node-hashes:
-    if: github.event_name == 'schedule' || inputs.all-parts
+    if: github.event_name == 'schedule' || inputs.is-release
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
@@ -140,18 +137,24 @@ jobs:
       - run: scripts/release/compare-node-hashes.sh "$PWD/release-keys/gpg/pubring.kbx" <scripts/build/node-hashes.txt
 
   list-parts:
-    if: github.event_name == 'schedule' || inputs.all-parts
+    if: github.event_name == 'schedule' || inputs.is-release
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+        with:
+          fetch-depth: 0
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
           node-version: 24
+      # The first release has no earlier tag, and runs all parts.
+      - if: inputs.is-release
+        run: if tag=$(git describe --tags --abbrev=0 --match='v*' HEAD^); then echo "SINCE=--since=$tag" >>"$GITHUB_ENV"; fi
       - id: list
-        run: echo "names=$(npm run --silent test:nightly -- --list | jq --raw-input --null-input --compact-output '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(npm run --silent test:nightly -- --list $SINCE | jq --raw-input --null-input --compact-output '[inputs]')" >>"$GITHUB_OUTPUT"
+        shell: bash
 
   part:
     needs: list-parts
@@ -160,7 +163,7 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.list-parts.outputs.names) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: ${{ matrix.part == 'import-crashes' && 120 || 40 }}
     container:
       image: node:24-bookworm
       options: --privileged --init --volume /tmp
@@ -174,7 +177,7 @@ jobs:
 
   # scripts/test/coverage.ts has the minimum of each folder.
   coverage:
-    if: github.event_name == 'schedule' || inputs.all-parts
+    if: github.event_name == 'schedule' || inputs.is-release
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

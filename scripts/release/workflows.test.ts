@@ -40,10 +40,10 @@ test("a release attests all files after the build, and before it publishes one",
 });
 
 test("each change runs the tests that need Consul 1.16.4", () => {
-  const job = readJobs("workflows/test.yml")["gate-with-consul"];
+  const job = readJobs("workflows/test.yml")["extended"];
   expect(job).not.toHaveProperty("if");
   expect(job?.steps?.slice(-2)).toEqual([
     { uses: "./.github/actions/download-consul" },
-    { run: "npm run test:ci -- --project=programs --tags-filter=consul-1_16" },
+    { run: "npm run test:extended" },
   ]);
 });

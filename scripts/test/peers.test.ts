@@ -17,10 +17,10 @@ const IMITATIONS = {
   "apt-get": `for word; do case $word in Dir::Etc::SourceList=*) list=\${word#*=} ;; esac; done
     grep -qE "$AVAILABLE" "$list" || exit 100
     [ "$word" = update ] || : >"$word.deb"`,
-  dpkg: `mkdir -p "$3/usr/bin" && install /dev/null "$3/usr/bin/$(basename "$2" .deb)"`,
+  dpkg: `mkdir -p "$3/usr/bin" && install /dev/null "$3/usr/bin/$(basename "$2" .deb)" && install /dev/null "$3/usr/bin/promtool"`,
 };
 
-/** Requests Consul, which comes from Debian 11, and then Serf, which comes from Debian 12. */
+/** Requests Serf, which comes from Debian 12, and then Prometheus, which comes from Debian 11. */
 function download(available: string): { programs: string[]; messages: string } {
   const directory = mkdtempSync(join(tmpdir(), "rollcall-peers-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -36,18 +36,18 @@ function download(available: string): { programs: string[]; messages: string } {
     DEBIAN_ARCHIVE: "file:/archive",
     AVAILABLE: available,
   };
-  const { status, stderr } = spawnSync(SCRIPT, ["consul", "serf"], { env, encoding: "utf8" });
+  const { status, stderr } = spawnSync(SCRIPT, ["promtool", "serf"], { env, encoding: "utf8" });
   expect(status, stderr).toBe(0);
   return { programs: readdirSync(join(directory, "bin")), messages: stderr };
 }
 
 test("takes a package from the archive if the mirror no longer has its release", () => {
   const { programs } = download("archive bullseye|mirror bookworm");
-  expect(programs).toEqual(["consul", "serf"]);
+  expect(programs).toEqual(["prometheus", "promtool", "serf"]);
 });
 
 test("continues after a failed download, and names the missing program", () => {
-  const { programs, messages } = download("mirror bookworm");
-  expect(programs).toEqual(["serf"]);
-  expect(messages).toContain("could not download consul");
+  const { programs, messages } = download("mirror bullseye");
+  expect(programs).toEqual(["prometheus", "promtool"]);
+  expect(messages).toContain("could not download serf");
 });

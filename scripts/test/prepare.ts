@@ -2,7 +2,7 @@
  * Builds Rollcall and downloads the programs that a suite needs. This comes before Vitest starts,
  * because Vitest checks the requirements of the tests when it reads its configuration.
  */
-import { checkoutNode, NPM, runProgram } from "../run-program.mjs";
+import { checkoutNode, NPM, runOrExit, runProgram } from "../run-program.mjs";
 
 type Command = readonly string[];
 
@@ -17,6 +17,16 @@ export const downloads = (...flags: readonly string[]): Command[] => [
   ["scripts/test/tools.sh", ...flags],
   ["scripts/test/peers.sh", ...flags],
 ];
+
+/** Runs a suite, and exits if it fails. */
+export const runVitest = (suite: string, words: readonly string[]) =>
+  runOrExit([
+    process.execPath,
+    "node_modules/vitest/vitest.mjs",
+    "run",
+    `--mode=${suite}`,
+    ...words,
+  ]);
 
 /** Runs commands until one fails, and returns that one. */
 async function runInTurn(commands: readonly Command[]): Promise<Command | undefined> {

@@ -4,7 +4,11 @@ import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { TestProjectInlineConfiguration, TestUserConfig } from "vitest/config";
 import { DEADLINE_MS } from "../../test/interop/harness/programs.ts";
-import { requirementTags, TEST_TIMEOUT_MS } from "../../test/interop/harness/requirements.ts";
+import {
+  NIGHTLY_TIMEOUT_MS,
+  requirementTags,
+  TEST_TIMEOUT_MS,
+} from "../../test/interop/harness/requirements.ts";
 import { ROOT } from "../run-program.mjs";
 import type { Kind, Stage } from "./stages.ts";
 
@@ -50,8 +54,14 @@ export const COMMON_OPTIONS = {
   // The sources of the client, not its last build.
   alias: { "@rollcall/client": join(ROOT, "client/src/index.ts") },
   tags: [
-    { name: "ci", description: "Belongs to `npm run test:ci`, whatever its folder." },
-    { name: "nightly", description: "Belongs to `npm run test:nightly`, whatever its folder." },
+    { name: "ci", description: "Belongs to the gate, `.ci/run`." },
+    { name: "extended", description: "Belongs to `npm run test:extended`." },
+    {
+      name: "nightly",
+      description: "Belongs to `npm run test:nightly`.",
+      timeout: NIGHTLY_TIMEOUT_MS,
+    },
+    { name: "simulation", description: "A long file, which starts early in its own process." },
     {
       name: "fuzz",
       description: "Takes its number of inputs from `FUZZ_RUNS`.",
@@ -89,16 +99,13 @@ export function projectsOf(
   // Clusters of several processes wait more than they compute.
   const isWaiting = group.every(({ kind }) => kind === "interop");
 
-  return group.map(({ name, kind, include, exclude = [], tagFilter, env = {} }) => {
-    const isFullSize = (env["FULL_SIZE"] ?? process.env["FULL_SIZE"]) === "1";
-    const filters = [...(tagFilter ? [tagFilter] : []), ...(isFullSize ? [] : ["!nightly"])];
+  return group.map(({ name, kind, include, tagFilters = [], env = {} }) => {
     return {
       test: {
         ...COMMON_OPTIONS,
         ...OPTIONS_BY_KIND[kind],
         name,
         include: [...include],
-        exclude: ["**/node_modules/**", ...exclude],
         env: { ...OPTIONS_BY_KIND[kind].env, ...env },
         maxWorkers: availableParallelism() + (isWaiting ? 1 : 0),
         sequence: { groupOrder: position + 1 },
@@ -108,7 +115,7 @@ export function projectsOf(
           // A project has no option for this filter, and the `--tags-filter` flag must add to it.
           name: "rollcall:tags-filter",
           configureVitest({ project: { config } }) {
-            config.tagsFilter = [...(config.tagsFilter ?? []), ...filters];
+            config.tagsFilter = [...(config.tagsFilter ?? []), ...tagFilters];
           },
         },
       ],

@@ -1,12 +1,7 @@
-/**
- * The three test suites. The folder of a test decides its suite, unless the test has the `ci` or
- * `nightly` tag (docs/internals/testing.md).
- */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { ROOT } from "../run-program.mjs";
+/** The stages of each test suite. suite-tags.ts says which tests belong to it. */
 import { listParts } from "./parts.ts";
-import { INTEROP, listFiles, SIMULATIONS, UNIT, type Stage } from "./stages.ts";
+import { listTestFiles, stagesOf, type Stage, type TestFile } from "./stages.ts";
+import { filtersFor, filtersUpTo, isAfter, type SuiteName } from "./suite-tags.ts";
 import type { SummaryOptions } from "./summary-reporter.ts";
 
 export interface Suite extends SummaryOptions {
@@ -14,83 +9,81 @@ export interface Suite extends SummaryOptions {
   readonly groups: readonly (readonly Stage[])[];
 }
 
-const SMOKE_TEST = "test/interop/cluster/smoke.test.ts";
-const SHORT_SIMULATIONS = [
-  "test/sim/cluster/cluster-run.test.ts",
-  "test/sim/cores/core-run.test.ts",
-];
-
-/** The folders that `npm run test:ci` runs as a whole. */
-const CI_FOLDERS = [
-  "test/interop/agent/**/*.test.ts",
-  "test/interop/cluster/**/*.test.ts",
-  "test/interop/consul-1.16/**/*.test.ts",
-  "test/interop/mesh/**/*.test.ts",
-  "test/interop/security/**/*.test.ts",
-];
-
 const { FUZZ_RUNS = "2000", SEED = "1", SEEDS = "4" } = process.env;
 
-/** Narrows a stage to its tests with the `ci` tag. Vitest need not load the files without it. */
-function onlyTagged(stage: Stage): Stage {
-  const namesTag = (file: string): boolean =>
-    /"ci"|@module-tag ci\b/.test(readFileSync(join(ROOT, file), "utf8"));
-  return { ...stage, include: listFiles(stage).filter(namesTag), tagFilter: "ci" };
-}
+/** Returns the files that can have a test of the suite. Vitest need not load the others. */
+const filesUpTo = (suite: SuiteName): TestFile[] =>
+  listTestFiles().filter(({ tags }) => !isAfter(suite, tags));
+
+/**
+ * Real programs get a group of their own, because beside simulations they would miss their
+ * deadlines. Vitest starts the stages of a group in alphabetical order, so the many short unit
+ * tests keep all cores busy until the simulations have ended.
+ */
+const inGroups = (stages: readonly Stage[]): Stage[][] => [
+  stages.filter(({ kind }) => kind !== "interop"),
+  stages.filter(({ kind }) => kind === "interop"),
+];
 
 const quickSuite = (): Suite => ({
   groups: [
-    [
-      { ...SIMULATIONS, include: SHORT_SIMULATIONS, env: { SEED, SEEDS } },
-      { ...INTEROP, name: "smoke", include: [SMOKE_TEST] },
-      { ...UNIT, tagFilter: "!ci", env: { FUZZ_RUNS } },
-    ],
+    stagesOf(filesUpTo("quick"), { tagFilters: filtersUpTo("quick"), env: { FUZZ_RUNS } }).map(
+      (stage) => (stage.kind === "simulations" ? { ...stage, env: { SEED, SEEDS } } : stage),
+    ),
   ],
   isQuiet: true,
   budget: { minutes: 3, listedFiles: 5 },
 });
 
-/**
- * Vitest starts the stages of a group in alphabetical order, so the last name in each group belongs
- * to a stage with many short files, which keep all cores busy until the end. Real programs have a
- * group of their own, because beside simulations they would miss their deadlines.
- */
+/** The gate has the tests of the quick suite too, so that it loads each file once. */
 const ciSuite = (): Suite => ({
-  groups: [
-    [
-      {
-        ...UNIT,
-        name: "key-effects",
-        include: ["src/config/derive-connect.test.ts"],
-        env: { KEY_EFFECTS: "1" },
-      },
-      SIMULATIONS,
-      onlyTagged({ ...UNIT, env: { FUZZ_RUNS } }),
-    ],
-    [
-      onlyTagged({ ...INTEROP, name: "interop-samples", exclude: CI_FOLDERS }),
-      { ...INTEROP, name: "programs", include: CI_FOLDERS, exclude: [SMOKE_TEST] },
-    ],
-  ],
-  // `npm test` and prepare.ts take the rest of the gate's 25 minutes.
-  budget: { minutes: 20, listedFiles: 30 },
+  groups: inGroups(
+    stagesOf(filesUpTo("ci"), { tagFilters: filtersUpTo("ci"), env: { FUZZ_RUNS } }),
+  ),
+  isQuiet: true,
+  isStrict: true,
+  // The build and the checks take the rest of the gate's 12 minutes.
+  budget: { minutes: 9, listedFiles: 30 },
+});
+
+const extendedSuite = (): Suite => ({
+  groups: inGroups(
+    stagesOf(filesUpTo("extended"), { tagFilters: filtersFor("extended"), env: { FUZZ_RUNS } }),
+  ),
+  isQuiet: true,
+  isStrict: true,
+  budget: { minutes: 40, listedFiles: 30 },
 });
 
 const nightlySuite = (): Suite => ({
   groups: listParts().map(({ stages }) => stages),
+  isStrict: true,
   budget: { minutes: 20, isPerGroup: true, listedFiles: 20 },
 });
 
-/** Each test file in one project, for a command that names files, and for editors. */
-const allTests = (): Suite => ({
-  groups: [[{ ...UNIT, env: { FUZZ_RUNS } }, SIMULATIONS], [INTEROP]],
-});
+/**
+ * Each test file, for a command that names files, and for editors. Nightly tests can take many
+ * minutes, so they run only in a file that has no others, or with `--tags-filter=nightly`.
+ */
+function allTests(hasTagFilter: boolean): Suite {
+  const env = { FUZZ_RUNS };
+  if (hasTagFilter) return { groups: inGroups(stagesOf(listTestFiles(), { env })) };
+  const nightly = listTestFiles().filter(({ tags }) => isAfter("extended", tags));
+  return {
+    groups: inGroups([
+      ...stagesOf(filesUpTo("extended"), { tagFilters: filtersUpTo("extended"), env }),
+      ...stagesOf(nightly, { env }).map((stage) => ({ ...stage, name: `nightly-${stage.name}` })),
+    ]),
+  };
+}
 
 const SUITES: Readonly<Record<string, () => Suite>> = {
   quick: quickSuite,
   ci: ciSuite,
+  extended: extendedSuite,
   nightly: nightlySuite,
-};
+} satisfies Record<SuiteName, unknown>;
 
 /** Returns the suite that Vitest's `--mode` flag selects. Any other mode has all tests. */
-export const suiteOf = (mode: string): Suite => (SUITES[mode] ?? allTests)();
+export const suiteOf = (mode: string, { hasTagFilter = false } = {}): Suite =>
+  SUITES[mode]?.() ?? allTests(hasTagFilter);

@@ -15,8 +15,9 @@ const CONFIG = `
   import { SummaryReporter } from ${JSON.stringify(join(ROOT, "scripts/test/summary-reporter.ts"))};
   COMMON_OPTIONS.setupFiles = [];
   COMMON_OPTIONS.tags.push({ name: "missing", skip: true });
-  const stage = { name: "unit", kind: "unit", include: ["*.test.js"], tagFilter: "!ci" };
-  export default { test: { projects: projectsOf([stage], 0), reporters: [new SummaryReporter({})] } };`;
+  const isStrict = process.env.IS_STRICT === "1";
+  const stage = { name: "unit", kind: "unit", include: ["*.test.js"], tagFilters: ["!ci", "!nightly"] };
+  export default { test: { projects: projectsOf([stage], 0), reporters: [new SummaryReporter({ isStrict })] } };`;
 
 /** Returns the exit code and the lines of the output. A key of `files` is a name without suffix. */
 function runVitest(files: Readonly<Record<string, string>>, env: NodeJS.ProcessEnv = {}) {
@@ -45,24 +46,34 @@ const TAGGED = `
 
 test("counts a test as skipped only if the machine lacks something, and gives the reason", () => {
   const { status, lines } = runVitest({ tagged: TAGGED });
-  expect([status, ...lines.slice(-7)]).toEqual([
+  expect([status, ...lines.slice(-8)]).toEqual([
     0,
     "Other tests in the same files:",
-    "     1 belong to npm run test:ci",
-    "     1 belong to npm run test:nightly",
+    "     1 belong to the ci suite",
+    "     1 belong to the nightly suite",
     "Skipped tests:",
     "     1 need missing",
     "     1 need consul-1_16",
+    "Expected failures: 0",
     "1 passed, 0 failed, 2 skipped",
   ]);
 });
 
-test("FULL_SIZE adds the nightly tests, and REQUIRE_PROGRAMS fails a skipped test", () => {
-  const { status, lines } = runVitest(
-    { tagged: TAGGED },
-    { FULL_SIZE: "1", REQUIRE_PROGRAMS: "1" },
-  );
-  expect([status, lines.at(-1)]).toEqual([1, "2 passed, 1 failed, 1 skipped"]);
+test("a strict suite fails each skipped test, whatever skips it", () => {
+  const skipped = 'test.skip("off", () => {}); test("gives up", ({ skip }) => skip());';
+  const { status, lines } = runVitest({ tagged: TAGGED, skipped }, { IS_STRICT: "1" });
+  expect([status, lines.at(-1)]).toEqual([1, "1 passed, 4 failed, 0 skipped"]);
+});
+
+test("names expected failures, and does not count them as passed", () => {
+  const known = 'test("passes", () => {}); test.fails("a fault", () => expect(1).toBe(2));';
+  const { status, lines } = runVitest({ known });
+  expect([status, ...lines.slice(-3)]).toEqual([
+    0,
+    "EXPECTED FAILURE known.test.js: a fault",
+    "Expected failures: 1",
+    "1 passed, 0 failed, 0 skipped",
+  ]);
 });
 
 test("reports a failed test, a failed hook, an unknown tag and a crashed process", () => {

@@ -1,16 +1,20 @@
 /**
  * Vitest's default reporter with another summary: CPU times, the reasons for skipped tests, the
- * failures, and `N passed, N failed, N skipped` as the last line.
+ * expected failures, the failures, and `N passed, N failed, N skipped` as the last line.
  *
  * Vitest counts the tests that a filter leaves out as skipped. This summary does not, so "skipped"
- * means that the machine lacks something. With `REQUIRE_PROGRAMS=1`, such a test counts as failed.
+ * means that the machine lacks something. Vitest also counts a known fault (`test.fails`) as
+ * passed, whereas this summary names each one, and counts them by themselves.
  */
 import { createTagsFilter } from "@vitest/runner/utils";
 import { DefaultReporter, type TestCase, type TestModule } from "vitest/node";
+import { SUITE_NAMES, suiteOfTags } from "./suite-tags.ts";
 
 export interface SummaryOptions {
   /** Whether to print only the test files that fail. */
   readonly isQuiet?: boolean;
+  /** Whether a skipped test counts as failed. */
+  readonly isStrict?: boolean;
   readonly budget?: Budget;
 }
 
@@ -24,10 +28,19 @@ interface Budget {
 
 /** The result of a test, or a failure outside of the tests. */
 interface Outcome {
-  readonly kind: "passed" | "failed" | "skipped" | "other suite" | "not selected";
+  readonly kind:
+    | "passed"
+    | "failed"
+    | "expected failure"
+    | "skipped"
+    | "other suite"
+    | "not selected";
   /** The failure, the reason to skip the test, or the other suite. */
   readonly text?: string;
 }
+
+/** The tags that are no requirements. */
+const OTHER_TAGS: readonly string[] = [...SUITE_NAMES, "fuzz", "simulation"];
 
 /** Two cores that are busy for 90 % of the time. */
 const CPU_SECONDS_PER_MINUTE = 2 * 0.9 * 60;
@@ -44,43 +57,37 @@ function classifyFiltered({ project, tags, fullName }: TestCase): Outcome | unde
     return { kind: "not selected" };
   }
 
-  for (const tag of ["nightly", "ci"]) {
-    if (tags.includes(tag) && tagsFilter.includes(`!${tag}`)) {
-      return { kind: "other suite", text: `belong to npm run test:${tag}` };
-    }
-  }
-  return createTagsFilter(tagsFilter, knownTags)(tags) ? undefined : { kind: "not selected" };
+  if (createTagsFilter(tagsFilter, knownTags)(tags)) return undefined;
+  return { kind: "other suite", text: `belong to the ${suiteOfTags(tags)} suite` };
 }
 
-function classifyTest(test: TestCase): Outcome {
+function classifyTest(test: TestCase, isStrict: boolean): Outcome {
   const { state, errors } = test.result();
   const file = test.module.relativeModuleId;
   const title = `${file}: ${test.fullName}`;
-  if (state === "passed") return { kind: "passed" };
+  if (state === "passed") {
+    return test.options.fails ? { kind: "expected failure", text: title } : { kind: "passed" };
+  }
   if (state === "failed") return failure(title, errors[0]?.message);
 
   const filtered = classifyFiltered(test);
   if (filtered !== undefined) return filtered;
   if (state === "pending") return failure(title, "has no result; its process may have crashed");
 
-  // No registry has Consul 1.16.4, so it is required only if the run was given its path.
-  // The suites do not install envconsul either.
-  const isOptional =
-    test.tags.includes("envconsul") ||
-    (test.tags.includes("consul-1_16") && !process.env["CONSUL_1_16"]);
-  const needs = test.tags.filter((tag) => !["ci", "nightly", "fuzz"].includes(tag)).join(", ");
+  const needs = test.tags.filter((tag) => !OTHER_TAGS.includes(tag)).join(", ");
   const reason = needs === "" ? `in ${file}` : `need ${needs}`;
-  if (process.env["REQUIRE_PROGRAMS"] === "1" && !isOptional) {
-    return failure(title, `REQUIRE_PROGRAMS=1 allows no skipped tests (${reason})`);
+  // One nightly test needs envconsul, which the suites do not install.
+  if (isStrict && !test.tags.includes("envconsul")) {
+    return failure(title, `this suite allows no skipped tests (${reason})`);
   }
   return { kind: "skipped", text: reason };
 }
 
-function classifyFile(file: TestModule): Outcome[] {
+function classifyFile(file: TestModule, isStrict: boolean): Outcome[] {
   // A file that cannot be loaded, or whose hook fails, may have no failed test.
   const errors = [file, ...file.children.allSuites()].flatMap((suite) => suite.errors());
   return [
-    ...Array.from(file.children.allTests(), classifyTest),
+    ...Array.from(file.children.allTests(), (test) => classifyTest(test, isStrict)),
     ...errors.map(({ message }) => failure(file.relativeModuleId, message)),
   ];
 }
@@ -147,11 +154,13 @@ export class SummaryReporter extends DefaultReporter {
   ): void {
     const files = tasks.map((task) => this.ctx.state.getReportedEntity(task) as TestModule);
     const outcomes = [
-      ...files.flatMap(classifyFile),
+      ...files.flatMap((file) => classifyFile(file, this.#options.isStrict ?? false)),
       ...errors.map((error) => failure("outside of a test", (error as Error | null)?.message)),
     ];
     const select = (kind: Outcome["kind"]) => outcomes.filter((one) => one.kind === kind);
     const [passed, failed, skipped] = [select("passed"), select("failed"), select("skipped")];
+
+    const expected = select("expected failure");
 
     const { budget } = this.#options;
     const lines = [
@@ -160,7 +169,9 @@ export class SummaryReporter extends DefaultReporter {
       `Elapsed time: ${((this.end - this.start) / 1000).toFixed(0)} s`,
       ...formatSums("Other tests in the same files:", select("other suite")),
       ...formatSums("Skipped tests:", skipped),
+      ...expected.map(({ text }) => `EXPECTED FAILURE ${text}`),
       ...failed.map(({ text }) => `FAILED ${text}`),
+      `Expected failures: ${expected.length}`,
       `${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped`,
     ];
     this.log(lines.join("\n"));

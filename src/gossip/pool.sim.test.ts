@@ -2,6 +2,9 @@
  * Simulations of whole clusters in virtual time. Each scenario runs with several seeds; `SEED=41`
  * runs only that one. scripts/sim/gossip-figures.ts runs larger clusters and measures the figures
  * in docs/internals/gossip.md.
+ *
+ * @module-tag simulation
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { noLogger } from "../platform/index.ts";

@@ -1,4 +1,4 @@
-# Prepares a container of Debian for the gate or for a part of the nightly suite.
+# Prepares a container of Debian for the gate, the extended suite or a part of the nightly suite.
 name: prepare
 description: Installs the tools that scripts/test/ uses, but does not install itself.
 runs:

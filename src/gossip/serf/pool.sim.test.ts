@@ -1,4 +1,9 @@
-/** Simulated Serf pools in virtual time. */
+/**
+ * Simulated Serf pools in virtual time.
+ *
+ * @module-tag simulation
+ * @module-tag extended
+ */
 import { describe, expect, test } from "vitest";
 import { Keyring, LAN_PROFILE } from "../index.ts";
 import { distanceNs } from "./vivaldi.ts";

@@ -22,8 +22,6 @@ import {
 } from "./testkit.ts";
 
 const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
-/** With `SHARD=2/4`, the test of pairs covers each fourth first crash, from the second on. */
-const [SHARD = 1, SHARD_COUNT = 1] = (process.env["SHARD"] ?? "1/1").split("/").map(Number);
 const COMMON = { ...(await snapshotFiles(3)), "raft/peers.info": Buffer.from("info") };
 const STORES: readonly (readonly [string, Files])[] = [
   ["BoltDB", { ...COMMON, ...boltFiles(entriesOf(1, 8), { pageBytes: 1024 }) }],
@@ -123,13 +121,9 @@ describe.each(STORES)("the import of %s loses nothing", (_, files) => {
 
   test("after each pair of crashes", { tags: ["nightly"], timeout: 3_600_000 }, async () => {
     let count = 0;
-    for (
-      let first = SHARD - 1;
-      await crashAt(await machineWith(files), first);
-      first += SHARD_COUNT
-    ) {
+    for (let first = 0; await crashAt(await machineWith(files), first); first += 1) {
       for (let second = 0; await checkCrashes(files, [first, second]); second += 1) count += 1;
     }
-    expect(count).toBeGreaterThan(4000 / SHARD_COUNT);
+    expect(count).toBeGreaterThan(4000);
   });
 });

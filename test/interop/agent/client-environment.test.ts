@@ -1,4 +1,8 @@
-/** @rollcall/client reads the variables of Consul's Go client. */
+/**
+ * @rollcall/client reads the variables of Consul's Go client.
+ *
+ * @module-tag ci
+ */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";

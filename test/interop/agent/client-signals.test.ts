@@ -1,4 +1,8 @@
-/** Shutdown by signal of programs that register services or hold locks with @rollcall/client. */
+/**
+ * Shutdown by signal of programs that register services or hold locks with @rollcall/client.
+ *
+ * @module-tag ci
+ */
 import { Client } from "@rollcall/client";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 

@@ -1,4 +1,8 @@
-/** The typed client verifies certificates as the commands do. */
+/**
+ * The typed client verifies certificates as the commands do.
+ *
+ * @module-tag ci
+ */
 import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";

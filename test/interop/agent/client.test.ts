@@ -1,4 +1,8 @@
-/** @rollcall/client with a Rollcall agent and with a Consul agent. */
+/**
+ * @rollcall/client with a Rollcall agent and with a Consul agent.
+ *
+ * @module-tag ci
+ */
 import { beforeAll, describe, expect, test } from "vitest";
 import { ApiError, Client, LockLostError, NoAnswerError, type Watch } from "@rollcall/client";
 import { systemRuntime } from "../../../client/src/runtime.ts";

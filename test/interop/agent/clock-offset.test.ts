@@ -1,4 +1,8 @@
-/** The monotonic clock of real processes. */
+/**
+ * The monotonic clock of real processes.
+ *
+ * @module-tag ci
+ */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { AGENT_NODE, run } from "../harness/index.ts";

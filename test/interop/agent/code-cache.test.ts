@@ -1,6 +1,8 @@
 /**
  * The V8 code cache that the build creates for the bundle (scripts/build/code-cache.ts,
  * bin/launch.cjs).
+ *
+ * @module-tag ci
  */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";

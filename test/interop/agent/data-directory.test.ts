@@ -1,4 +1,8 @@
-/** Several agents, as processes, on one data directory. */
+/**
+ * Several agents, as processes, on one data directory.
+ *
+ * @module-tag ci
+ */
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,4 +1,8 @@
-/** `rollcall demo` as a real process. src/cli/demo/demo.test.ts tests its keys in virtual time. */
+/**
+ * `rollcall demo` as a real process. src/cli/demo/demo.test.ts tests its keys in virtual time.
+ *
+ * @module-tag ci
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { createDirectory, eventually, Program, ROLLCALL, run } from "../harness/index.ts";

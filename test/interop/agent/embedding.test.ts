@@ -1,4 +1,8 @@
-/** Agents that a program starts in its own process. */
+/**
+ * Agents that a program starts in its own process.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from "vitest";
 import { startAgent } from "../../../src/index.ts";
 import { startCpuTimer } from "../../../src/platform/testkit.ts";

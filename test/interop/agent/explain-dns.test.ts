@@ -1,4 +1,8 @@
-/** Compares the result of `?explain=dns` with the actual DNS response. */
+/**
+ * Compares the result of `?explain=dns` with the actual DNS response.
+ *
+ * @module-tag ci
+ */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { decode, encode } from "dns-packet";

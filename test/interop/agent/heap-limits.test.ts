@@ -3,6 +3,7 @@
  * contains.
  *
  * @module-tag executable-node
+ * @module-tag ci
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

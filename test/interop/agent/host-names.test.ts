@@ -4,6 +4,7 @@
  *
  * @module-tag user-namespaces
  * @module-tag ip
+ * @module-tag ci
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

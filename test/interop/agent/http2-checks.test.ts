@@ -1,4 +1,8 @@
-/** Tests the gRPC and H2 ping checks of the built program against Node's HTTP/2 servers. */
+/**
+ * Tests the gRPC and H2 ping checks of the built program against Node's HTTP/2 servers.
+ *
+ * @module-tag ci
+ */
 import { createSecureServer, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";

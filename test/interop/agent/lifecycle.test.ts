@@ -1,4 +1,8 @@
-/** Checks that a stopped agent leaves no open socket, active timer or child process. */
+/**
+ * Checks that a stopped agent leaves no open socket, active timer or child process.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from "vitest";
 import { startAgentAt } from "../harness/embedded-agent.ts";
 import { http, nextAddress } from "../harness/index.ts";

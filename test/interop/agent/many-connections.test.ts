@@ -2,6 +2,8 @@
  * A server keeps the blocking queries of many honest clients without a refusal. Its budget for each
  * client is that of 10,000 clients on a machine with 4 GB. `FULL_SIZE=1` runs that many, which
  * needs as many open files in both processes.
+ *
+ * @module-tag ci
  */
 import { once } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";

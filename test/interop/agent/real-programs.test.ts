@@ -2,6 +2,8 @@
  * Tests service discovery with real processes: the agent loads service definitions from a
  * directory, and removes services that fail their checks from its DNS and HTTP responses. The DNS
  * client is an independent implementation.
+ *
+ * @module-tag ci
  */
 import { createSocket } from "node:dgram";
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,8 @@
-/** @rollcall/client shares a lock with the command `lock`. `FULL_SIZE=1` runs 200 rounds. */
+/**
+ * @rollcall/client shares a lock with the command `lock`. `FULL_SIZE=1` runs 200 rounds.
+ *
+ * @module-tag ci
+ */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { Client } from "@rollcall/client";
 import { expect, test } from "vitest";

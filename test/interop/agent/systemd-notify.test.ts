@@ -3,6 +3,7 @@
  * sender from the kernel.
  *
  * @module-tag python3
+ * @module-tag ci
  */
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,8 @@
-/** `secure add-service -rotate` replaces the token of a running client, and of a running Envoy. */
+/**
+ * `secure add-service -rotate` replaces the token of a running client, and of a running Envoy.
+ *
+ * @module-tag ci
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Client } from "@rollcall/client";

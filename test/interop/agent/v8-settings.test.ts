@@ -2,6 +2,7 @@
  * The flags that `tuneV8` sets, in the version of Node that the executable contains.
  *
  * @module-tag executable-node
+ * @module-tag ci
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

@@ -1,6 +1,8 @@
 /**
  * The import of Consul's data directory, with real files, locks and programs. src/server/import/
  * has the tests of formats and crashes.
+ *
+ * @module-tag ci
  */
 import { closeSync, ftruncateSync, mkdirSync, openSync, readdirSync } from "node:fs";
 import { readFileSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";

@@ -1,6 +1,8 @@
 /**
  * DNS, HTTP and the Node client give equal answers for services that fail open, with the servers of
  * Rollcall and of Consul.
+ *
+ * @module-tag ci
  */
 import { Resolver } from "node:dns/promises";
 import { Client } from "@rollcall/client";

@@ -4,6 +4,7 @@
  * duplicate nodes.
  *
  * @module-tag root-namespaces
+ * @module-tag ci
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

@@ -1,6 +1,8 @@
 /**
  * A datacenter of this version is federated with one of the previous release, or of Consul 1.16.
  * Programs in each datacenter watch a service of the other one.
+ *
+ * @module-tag ci
  */
 import { expect, test } from "vitest";
 import {

@@ -3,6 +3,8 @@
  * clients write. Checks that no acknowledged write is lost, no write is applied twice, the logs are
  * equal, and writes succeed after each kill. The servers take and install snapshots meanwhile.
  * `SIZE=100` kills more leaders.
+ *
+ * @module-tag ci
  */
 import { createConnection, type Socket } from "node:net";
 import { createInterface } from "node:readline";

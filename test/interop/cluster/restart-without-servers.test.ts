@@ -1,6 +1,8 @@
 /**
  * A client agent with `cache.persist`, ACLs and `auto_encrypt` starts after all servers and the
  * agent itself were killed.
+ *
+ * @module-tag ci
  */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -1,6 +1,8 @@
 /**
  * Routine maintenance with real processes: programs notice neither the restart of all client
  * agents, nor the reboot of all servers.
+ *
+ * @module-tag ci
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";

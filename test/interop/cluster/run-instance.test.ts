@@ -1,6 +1,8 @@
 /**
  * What an agent of Rollcall or Consul shows of real apps under `rollcall run`. Each test has its
  * own service, with a token from `secure add-service`.
+ *
+ * @module-tag ci
  */
 import { once } from "node:events";
 import { statSync, writeFileSync } from "node:fs";

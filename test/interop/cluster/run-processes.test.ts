@@ -2,6 +2,7 @@
  * How `rollcall run` starts, signals and stops real processes. None of that needs an agent.
  *
  * @module-tag linux
+ * @module-tag ci
  */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";

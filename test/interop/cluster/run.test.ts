@@ -1,4 +1,8 @@
-/** A service under `rollcall run`, with a caller, on clusters of Rollcall and of Consul. */
+/**
+ * A service under `rollcall run`, with a caller, on clusters of Rollcall and of Consul.
+ *
+ * @module-tag ci
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -2,6 +2,8 @@
  * A cluster moves to Rollcall by a join, and goes back. The other program gets a log with a stamp
  * after each type of command, first from before its join and then live, and replays it after a
  * crash. These are the versions that open the gate `stamps`.
+ *
+ * @module-tag ci
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

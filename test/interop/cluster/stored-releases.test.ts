@@ -6,6 +6,8 @@
  *
  * `RECORD=1` adds the files of the current and the previous release if they are missing. It never
  * replaces files.
+ *
+ * @module-tag ci
  */
 import { X509Certificate } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

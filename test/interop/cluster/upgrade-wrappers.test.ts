@@ -1,6 +1,8 @@
 /**
  * Follows the steps for `rollcall run` in CHANGELOG.md, with the servers, client agents and
  * wrappers of the previous release. Meanwhile, keys are written and the service is called.
+ *
+ * @module-tag ci
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

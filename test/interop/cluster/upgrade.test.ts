@@ -1,6 +1,8 @@
 /**
  * A secure cluster of the previous release follows the steps of docs/deploy/upgrading.md under
  * load: the upgrade, and both ways back.
+ *
+ * @module-tag ci
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,8 @@
 /**
  * Sends invalid requests to the ACL endpoints, and compares the errors with those of Consul 1.16.4.
  * It also checks the responses against `/v1/openapi.json`.
+ *
+ * @module-tag ci
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

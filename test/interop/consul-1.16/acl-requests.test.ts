@@ -4,6 +4,8 @@
  *
  * `FUZZ_RUNS` sets the number of tokens. `SEED` selects other requests, or repeats a failed run as
  * the first one.
+ *
+ * @module-tag ci
  */
 import { generateKeyPairSync } from "node:crypto";
 import { expect, test } from "vitest";

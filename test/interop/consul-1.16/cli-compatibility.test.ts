@@ -7,6 +7,8 @@
  *     RECORD=1 npx vitest run test/interop/consul-1.16/cli-compatibility.test.ts -t recording
  *
  * records the transcripts again. Review the diff as you would code.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";

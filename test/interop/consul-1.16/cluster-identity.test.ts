@@ -1,4 +1,8 @@
-/** The cluster ID beside a server of Consul, which has none. */
+/**
+ * The cluster ID beside a server of Consul, which has none.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from "vitest";
 import { eventually, startCluster, tagsOf, type AgentProcess } from "../harness/index.ts";
 

@@ -1,6 +1,8 @@
 /**
  * Intentions in a cluster of Rollcall and Consul 1.16.4, with each of them as the leader. The
  * follower never becomes a voter. Requests go through a client agent of the follower's program.
+ *
+ * @module-tag ci
  */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

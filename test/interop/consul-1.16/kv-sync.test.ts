@@ -1,4 +1,8 @@
-/** `rollcall kv sync` and `kv export -dir` with agents of both programs, and ACLs that deny. */
+/**
+ * `rollcall kv sync` and `kv export -dir` with agents of both programs, and ACLs that deny.
+ *
+ * @module-tag ci
+ */
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";

@@ -1,6 +1,8 @@
 /**
  * Runs one workload on two datacenters of Consul 1.16 and of Rollcall, and compares the names,
  * types and labels of their metrics.
+ *
+ * @module-tag ci
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";

@@ -1,6 +1,8 @@
 /**
  * Checks that the metrics reference lists every metric that an agent reports, with the right type,
  * and that agents have the key metrics of Consul.
+ *
+ * @module-tag ci
  */
 import { expect, test } from "vitest";
 import {

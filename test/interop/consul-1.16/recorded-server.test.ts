@@ -1,6 +1,8 @@
 /**
  * A server starts on the data directory of a killed server of Consul 1.16.4, and returns the lists
  * that Consul returned. `RECORD=1` rewrites the recording.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,7 @@
 /**
  * Every list of the API is the same after a snapshot has moved between Consul 1.16 and Rollcall.
+ *
+ * @module-tag ci
  */
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";

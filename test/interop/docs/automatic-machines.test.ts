@@ -1,6 +1,8 @@
 /**
  * Follows docs/deploy/automatic-machines.md from `secure init` to the DNS answers of new machines
  * in two datacenters. namespace-machines.sh gives each machine its own network namespace.
+ *
+ * @module-tag nightly
  */
 import { expect, test } from "vitest";
 import { CREATE_MACHINES, EDITING } from "./namespace-machines.ts";

@@ -2,6 +2,8 @@
  * Follows the guides in sequence, with eight machines in separate network namespaces: creates a
  * cluster, adds a client and a datacenter, replaces the management token, renews the certificates,
  * loses all servers of `dc1`, and restores them. namespace-machines.sh provides the machines.
+ *
+ * @module-tag nightly
  */
 import { expect, test } from "vitest";
 import { buildPreviousRelease, PREVIOUS_RELEASE } from "../cluster/previous-release.ts";

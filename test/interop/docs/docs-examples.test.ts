@@ -1,4 +1,8 @@
-/** Runs every command of README.md and `docs/`, and compares its output with the page. */
+/**
+ * Runs every command of README.md and `docs/`, and compares its output with the page.
+ *
+ * @module-tag ci
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { test } from "vitest";
@@ -77,7 +81,7 @@ async function runBlocks(blocks: readonly Block[]): Promise<void> {
 }
 
 for (const page of pages) {
-  test.concurrent(page, { tags: tagsOfPage(page) }, async () => {
+  test.concurrent(page, { tags: [...tagsOfPage(page), "nightly"] }, async () => {
     const blocks = parsePage(read(page));
     const notRun = blocks.filter((block) => block.kind === "not run");
     if (notRun.length > 0) {
@@ -89,7 +93,12 @@ for (const page of pages) {
 }
 
 for (const page of [...FIRST_PAGES, ...TUTORIALS]) {
-  const tags = [...tagsOfPage(page), "zsh", "ip", ...(FIRST_PAGES.includes(page) ? ["ci"] : [])];
+  const tags = [
+    ...tagsOfPage(page),
+    "zsh",
+    "ip",
+    ...(FIRST_PAGES.includes(page) ? [] : ["nightly"]),
+  ];
   test.concurrent(`${page} in zsh, with only 127.0.0.1`, { tags }, async () => {
     const [text = ""] = read(page).split(SEVERAL_MACHINES);
     using shell = PageShell.likeMacOs();
@@ -97,17 +106,20 @@ for (const page of [...FIRST_PAGES, ...TUTORIALS]) {
   });
 }
 
-test.concurrent(`${MOVING} with Consul 1.16.4`, { tags: [...SHELL_TAGS, "consul-1_16"] }, () =>
-  runBlocks([
-    prepare(`mkdir ~/bin && ln -s ${CONSUL_1_16} ~/bin/consul && PATH=~/bin:$PATH`),
-    ...parsePage(read(MOVING) + read(BACK)),
-  ]),
+test.concurrent(
+  `${MOVING} with Consul 1.16.4`,
+  { tags: [...SHELL_TAGS, "consul-1_16", "nightly"] },
+  () =>
+    runBlocks([
+      prepare(`mkdir ~/bin && ln -s ${CONSUL_1_16} ~/bin/consul && PATH=~/bin:$PATH`),
+      ...parsePage(read(MOVING) + read(BACK)),
+    ]),
 );
 
 for (const page of GUIDES) {
   test.concurrent(
     `${page} with only HTTPS, client certificates and its own tokens`,
-    { tags: tagsOfPage(page) },
+    { tags: [...tagsOfPage(page), "nightly"] },
     () => runBlocks(parseSecureGuide(read(page))),
   );
 }

@@ -4,6 +4,7 @@
  * test saves pictures of some pages.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+/** @module-tag nightly */
 import { expect, test } from "vitest";
 import { outputMatches, parsePage } from "./page-blocks.ts";
 

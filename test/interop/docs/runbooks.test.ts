@@ -2,6 +2,8 @@
  * Runs the commands of docs/runbooks on clusters of `rollcall secure init`, with three servers and
  * a client agent. Each command has only the permissions that its page lists. runbook-machines.sh
  * stands in for ssh and systemd.
+ *
+ * @module-tag nightly
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";

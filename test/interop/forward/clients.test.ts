@@ -2,6 +2,7 @@
  * Real clients and servers of four protocols, connected through a local port.
  *
  * @module-tag linux
+ * @module-tag nightly
  */
 import { createHash } from "node:crypto";
 import { once } from "node:events";

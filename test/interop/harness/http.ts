@@ -1,5 +1,6 @@
 /** Sends HTTP requests to agents. */
 import { request } from "node:http";
+import { findAgentExit } from "./programs.ts";
 
 export interface HttpResponse {
   readonly status: number;
@@ -43,7 +44,7 @@ export async function http(
         });
       });
     });
-    sent.on("error", reject);
+    sent.on("error", (error) => reject(findAgentExit(address) ?? error));
     sent.end(body);
   });
 }

@@ -21,11 +21,4 @@ export {
   run,
   type CommandResult,
 } from "./programs.ts";
-export {
-  CONSUL_1_16,
-  ENVOYS,
-  findProgram,
-  IS_FULL_SIZE,
-  shardOf,
-  TEST_TIMEOUT_MS,
-} from "./requirements.ts";
+export { CONSUL_1_16, ENVOYS, findProgram, IS_FULL_SIZE, TEST_TIMEOUT_MS } from "./requirements.ts";

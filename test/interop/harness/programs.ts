@@ -96,6 +96,19 @@ export class Program implements AsyncDisposable {
   }
 }
 
+/** Says that an agent has failed by itself. No wait for that agent can succeed anymore. */
+export class AgentExitedError extends Error {}
+
+/** Returns an error if the newest agent at this address has failed, without a test's signal. */
+export function findAgentExit(address: string): AgentExitedError | undefined {
+  const agent = Program.all.findLast(({ argv }) => argv.includes(`-client=${address}`));
+  if (!agent?.child.exitCode || agent.child.killed) return undefined;
+  const lastLines = agent.output.trimEnd().split("\n").slice(-3).join(" | ");
+  return new AgentExitedError(
+    `the agent at ${address} has exited with code ${agent.child.exitCode}: ${lastLines}`,
+  );
+}
+
 /**
  * Far above what a step needs on a busy machine: a deadline only ends a test that has already
  * failed.
@@ -104,7 +117,7 @@ export const DEADLINE_MS = 120_000;
 
 /**
  * Polls `read` until `isExpected` accepts the result. The error at the deadline contains the last
- * result or error.
+ * result or error. Fails at once if `read` sends a request to an agent that has failed.
  */
 export async function eventually<T>(
   description: string,
@@ -120,6 +133,7 @@ export async function eventually<T>(
       if (isExpected(result)) return result;
       last = result;
     } catch (error) {
+      if (error instanceof AgentExitedError) throw error;
       last = error;
     }
     // A long wait polls less often, and leaves the processor to the programs.

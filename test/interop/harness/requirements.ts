@@ -1,7 +1,7 @@
 /**
  * The programs and privileges that tests need besides Node. Each is a tag of vitest: a test names
- * its requirements with `{ tags: ["envoy"] }`, or a file with `@module-tag`, and is skipped and
- * counted if the machine lacks one.
+ * its requirements with `{ tags: ["envoy"] }`, or a file with `@module-tag`. If the machine lacks
+ * one, the test is skipped, which fails each suite but the quick one.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -14,23 +14,14 @@ import { hasPreviousRelease } from "../cluster/previous-release.ts";
 /** The path of Consul 1.16.4, which no package registry has. */
 export const CONSUL_1_16: string | undefined = process.env["CONSUL_1_16"] || undefined;
 
-/** Whether the tests with the `nightly` tag run, and the others use their full sizes. */
+/** Whether tests use their full sizes, as in the nightly suite. It selects no tests. */
 export const IS_FULL_SIZE = process.env["FULL_SIZE"] === "1";
 
-const [SHARD = 1, SHARD_COUNT = 1] = (process.env["SHARD"] ?? "1/1").split("/").map(Number);
+/** A nightly test, or one of full size, may need all the time of a part of the nightly suite. */
+export const NIGHTLY_TIMEOUT_MS = 20 * 60_000;
 
-/**
- * Returns the inputs of a long test that this run covers: with `SHARD=2/4`, each fourth one from
- * the second on.
- */
-export const shardOf = <T>(inputs: readonly T[]): readonly T[] =>
-  inputs.filter((_, at) => at % SHARD_COUNT === SHARD - 1);
-
-/**
- * Ends a test that hangs. It is above the deadline of `eventually`, whose error says more. A test
- * of full size may need all the time of a part of the nightly suite.
- */
-export const TEST_TIMEOUT_MS = (IS_FULL_SIZE ? 20 : 3) * 60_000;
+/** Ends a test that hangs. It is above the deadline of `eventually`, whose error says more. */
+export const TEST_TIMEOUT_MS = IS_FULL_SIZE ? NIGHTLY_TIMEOUT_MS : 3 * 60_000;
 
 /** The commands of the supported releases of Envoy, newest first. */
 export const ENVOYS = ENVOY_VERSIONS.map((release, i) => (i === 0 ? "envoy" : `envoy-${release}`));
@@ -49,7 +40,7 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 
 /** Tags that need the program of their name in `PATH`. */
 const COMMANDS = `
-  apt-get cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
+  apt-get busybox cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
   libfaketime mvn nginx node-consul nomad openssl patroni perl pkill postgres prometheus promtool psql python-consul python3 redis-cli redis-server rpmbuild
   serf systemd-notify terraform-provider-consul tofu traefik unbound vault zsh`
   .trim()
@@ -69,8 +60,6 @@ const SYSTEMD_TREES = ["nspawn", "debian-root", "debian-shop"];
 const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   /** Other systems have only one loopback address. */
   linux: () => process.platform === "linux",
-  "consul-1_8": () =>
-    process.platform === "linux" && outputOf("consul", "version")?.includes("1.8.7") === true,
   wine: () => process.arch === "x64" && findProgram("wine") !== undefined,
   "consul-1_16": () => CONSUL_1_16 !== undefined,
   /** The Node of the single executable, which npm installs. */
@@ -104,6 +93,20 @@ const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
     undefined,
 };
 
+const PROGRAMS = [...COMMANDS, ...TREES, ...SYSTEMD_TREES, ...ENVOYS];
+
+/** The gate provides these. scripts/test/tools.sh and peers.sh install the programs among them. */
+const GATE_REQUIREMENTS = `
+  apt-get cgroups chromium curl dig dnsmasq dpkg-deb envoy executable-node ip iptables jq linux openssl
+  previous-release python3 root root-namespaces serf user-namespaces zsh`
+  .trim()
+  .split(/\s+/);
+
+/** A test with one of these tags belongs to `npm run test:extended`, unless it is nightly. */
+export const EXTENDED_REQUIREMENTS = [...PROGRAMS, ...Object.keys(OTHER_REQUIREMENTS)].filter(
+  (name) => !GATE_REQUIREMENTS.includes(name),
+);
+
 interface Tag {
   readonly name: string;
   readonly skip?: true;
@@ -111,13 +114,12 @@ interface Tag {
 
 /** Returns the tags for the configuration of vitest. */
 export function requirementTags(): Tag[] {
-  const programs = [...COMMANDS, ...TREES, ...SYSTEMD_TREES, ...ENVOYS];
   const missing = [
-    ...programs.filter((name) => findProgram(name) === undefined),
+    ...PROGRAMS.filter((name) => findProgram(name) === undefined),
     ...Object.keys(OTHER_REQUIREMENTS).filter((name) => OTHER_REQUIREMENTS[name]?.() !== true),
   ];
   // A tag with `skip: false` would override the other tags of a test.
-  return [...programs, ...Object.keys(OTHER_REQUIREMENTS)].map((name) =>
+  return [...PROGRAMS, ...Object.keys(OTHER_REQUIREMENTS)].map((name) =>
     missing.includes(name) ? { name, skip: true } : { name },
   );
 }

@@ -8,6 +8,7 @@
  * @module-tag root-namespaces
  * @module-tag executable-node
  * @module-tag curl
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -205,7 +206,7 @@ async function loadWithRollcall(network: HostNetwork, flags: string): Promise<st
   }
 }
 
-describe.each([...STATES, UNUSUAL])("$name", (state) => {
+describe.each([...STATES, UNUSUAL])("$name", { tags: "nightly" }, (state) => {
   test("Consul selects the recorded addresses", { tags: "consul-1_16" }, async () => {
     await using host = await createHost(state);
     const results = await expandWithConsul(host, templatesOf(state));
@@ -225,7 +226,7 @@ describe.each([...STATES, UNUSUAL])("$name", (state) => {
   });
 
   if (state === UNUSUAL) return;
-  test("both expand 2,000 more templates alike", { tags: ["consul-1_16", "nightly"] }, async () => {
+  test("both expand 2,000 more templates alike", { tags: "consul-1_16" }, async () => {
     await using host = await createHost(state);
     const network = await readNetwork(host);
     // Consul runs `ip` for each comparison by the default route, so many templates delay its start
@@ -270,27 +271,23 @@ test("ignores a /sys that shows another namespace", async () => {
   expect(expandAddressTemplate(template, await readNetwork(host))).toEqual(exact);
 });
 
-test(
-  "an agent advertises the address of the default route, and listens on a bridge without a carrier",
-  { tags: "ci" },
-  async () => {
-    await using host = await Host.create("docker");
-    await using agent = host.start([
-      ROLLCALL,
-      "agent",
-      "-dev",
-      '-bind={{ GetInterfaceIP "^(ens5|eth0)" }}',
-      "-advertise={{ GetPrivateIP }}",
-      '-client=127.0.0.1 {{ GetInterfaceIP "docker0" }} {{ GetInterfaceIP "wg0" }}',
-    ]);
-    const leader = await eventually(
-      "the agent is the leader",
-      () => host.run(["curl", "--silent", "172.17.0.1:8500/v1/status/leader"]),
-      ({ stdout }) => stdout.includes(":8300"),
-    );
-    expect(JSON.parse(leader.stdout)).toBe("192.168.1.10:8300");
-    await expect
-      .poll(() => agent.output)
-      .toMatch(/\[WARN\].* client_addr: \{\{ GetInterfaceIP "wg0" \}\} found no address/);
-  },
-);
+test("an agent advertises the address of the default route, and listens on a bridge without a carrier", async () => {
+  await using host = await Host.create("docker");
+  await using agent = host.start([
+    ROLLCALL,
+    "agent",
+    "-dev",
+    '-bind={{ GetInterfaceIP "^(ens5|eth0)" }}',
+    "-advertise={{ GetPrivateIP }}",
+    '-client=127.0.0.1 {{ GetInterfaceIP "docker0" }} {{ GetInterfaceIP "wg0" }}',
+  ]);
+  const leader = await eventually(
+    "the agent is the leader",
+    () => host.run(["curl", "--silent", "172.17.0.1:8500/v1/status/leader"]),
+    ({ stdout }) => stdout.includes(":8300"),
+  );
+  expect(JSON.parse(leader.stdout)).toBe("192.168.1.10:8300");
+  await expect
+    .poll(() => agent.output)
+    .toMatch(/\[WARN\].* client_addr: \{\{ GetInterfaceIP "wg0" \}\} found no address/);
+});

@@ -3,6 +3,7 @@
  *
  * @module-tag root-namespaces
  * @module-tag openssl
+ * @module-tag nightly
  */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -2,6 +2,7 @@
  * An agent in imitated control groups of version 2.
  *
  * @module-tag root-namespaces
+ * @module-tag nightly
  */
 import { expect, test } from "vitest";
 import { eventually, Program, PROGRAMS } from "../harness/index.ts";

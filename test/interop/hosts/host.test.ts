@@ -1,4 +1,7 @@
-/** @module-tag root-namespaces */
+/**
+ * @module-tag root-namespaces
+ * @module-tag nightly
+ */
 import { expect, test } from "vitest";
 import { Host, HOST_NAMES } from "./host.ts";
 

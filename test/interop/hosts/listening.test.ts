@@ -3,6 +3,7 @@
  * who may write.
  *
  * @module-tag root-namespaces
+ * @module-tag nightly
  */
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";

@@ -4,6 +4,7 @@
  * @module-tag linux
  * @module-tag cc
  * @module-tag executable-node
+ * @module-tag nightly
  */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";

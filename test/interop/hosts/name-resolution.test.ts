@@ -4,6 +4,7 @@
  * of each server.
  *
  * @module-tag root-namespaces
+ * @module-tag nightly
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";

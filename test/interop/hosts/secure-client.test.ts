@@ -3,6 +3,7 @@
  * also has Docker's bridge.
  *
  * @module-tag root-namespaces
+ * @module-tag nightly
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";

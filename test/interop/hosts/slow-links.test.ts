@@ -4,6 +4,7 @@
  *
  * @module-tag root-namespaces
  * @module-tag tun
+ * @module-tag nightly
  */
 import { expect, test } from "vitest";
 import { eventually, Program, run } from "../harness/index.ts";

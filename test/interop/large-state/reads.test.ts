@@ -4,6 +4,7 @@
  *
  * @module-tag linux
  * @module-tag executable-node
+ * @module-tag ci
  */
 import { describe, expect, test } from "vitest";
 import { eventually, startCluster, type AgentProcess, type Cluster } from "../harness/index.ts";
@@ -12,6 +13,8 @@ import { longestOf, measureStalls, meteredCommand, type Stall } from "../harness
 import { READS, SUBSCRIPTION, type Read } from "./read-requests.ts";
 
 const WORK_MAX_MS = 250;
+/** The known stall takes about a second (docs/reference/resource-use.md). It must not grow. */
+const KNOWN_STALL_MAX_MS = 3000;
 /** Shorter stalls are left out of the printed table. */
 const PRINTED_MIN_MS = 50;
 const ROOT = "root";
@@ -96,7 +99,7 @@ async function findStalls(state: LargeState, reads: readonly Read[]): Promise<st
 }
 
 // This state is too small for a stall. The test checks the statuses, and keeps the harness working.
-test("answers reads of 30,000 keys, which need portions", { tags: "ci" }, async () => {
+test("answers reads of 30,000 keys, which need portions", async () => {
   const reads = READS.filter(({ name }) => name.startsWith("/v1/kv/"));
   expect(await findStalls({ keyCount: 30_000 }, reads)).toEqual([]);
 });
@@ -114,13 +117,19 @@ describe("1,000,000 keys and 100,000 instances", { tags: "nightly" }, () => {
   });
 });
 
-// An expected failure. `test.fails` would also accept a crash.
-test(
-  "known issue: one service with 100,000 instances stalls a server",
-  { tags: "nightly" },
-  async () => {
+describe("one service with 100,000 instances", { tags: "nightly" }, () => {
+  let found: readonly string[] = [];
+
+  // A crash or a failed read fails this test, so it cannot pass for the known fault below.
+  test("all reads succeed without an election, and stall no longer than is known", async () => {
     const state = { keyCount: 0, instanceCount: 100_000, serviceCount: 1 };
     const reads = READS.filter(({ name }) => /^DNS|service-0($|\?index)|execute$/.test(name));
-    expect(await findStalls(state, [...reads, SUBSCRIPTION])).not.toEqual([]);
-  },
-);
+    found = await findStalls(state, [...reads, SUBSCRIPTION]);
+    const isKnown = (line: string) => Number(/(\d+) ms$/.exec(line)?.[1]) <= KNOWN_STALL_MAX_MS;
+    expect(found.filter((line) => !isKnown(line))).toEqual([]);
+  });
+
+  test.fails("none of these reads stalls a server", () => {
+    expect(found).toEqual([]);
+  });
+});

@@ -4,6 +4,7 @@
  *
  * @module-tag linux
  * @module-tag executable-node
+ * @module-tag nightly
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";

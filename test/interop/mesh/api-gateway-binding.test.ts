@@ -2,6 +2,8 @@
  * Writes random entries of API gateways to Rollcall and to Consul 1.16.4. Both must refuse the same
  * ones with the same text, store the same, and arrive at the same status and `bound-api-gateway`.
  * `FUZZ_RUNS` sets the number of sets; `RECORD=1` records Consul's first results.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";

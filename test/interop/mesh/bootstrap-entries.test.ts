@@ -1,6 +1,8 @@
 /**
  * Compares `config_entries.bootstrap` with the recording of a Consul server: the entries that it
  * creates, and the errors of `validate`.
+ *
+ * @module-tag ci
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,8 @@
 /**
  * Programs without an agent, at the follower of two servers with TLS and ACLs that deny. The same
  * expectations hold for Consul 1.16.
+ *
+ * @module-tag ci
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { createServer } from "node:http";

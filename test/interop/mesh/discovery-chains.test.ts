@@ -2,6 +2,8 @@
  * Writes random sets of config entries to Rollcall and to a real Consul server. Both must refuse
  * the same changes with the same text, and compile the same discovery chains.
  * `FUZZ_RUNS` sets the number of sets, `SEED` selects others.
+ *
+ * @module-tag ci
  */
 import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";

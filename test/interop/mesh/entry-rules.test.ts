@@ -3,6 +3,8 @@
  * and as log commands to a state store. Both state machines must refuse the same ones, and compile
  * the same chains. `FUZZ_RUNS` sets the number of sets; with `RECORD=1` the test writes the sets in
  * which a refusal occurs for the first time to its recording.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";

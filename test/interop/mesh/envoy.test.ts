@@ -1,6 +1,8 @@
 /**
  * Real Envoys as proxies of services. With `FULL_SIZE=1` all tests run with each supported release;
  * otherwise the oldest one only gets random configurations.
+ *
+ * @module-tag ci
  */
 import { once } from "node:events";
 import {

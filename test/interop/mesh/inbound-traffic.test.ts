@@ -3,6 +3,7 @@
  * src/mesh/xds/protect-chain.test.ts has all combinations.
  *
  * @module-tag envoy
+ * @module-tag ci
  */
 import { once } from "node:events";
 import { createServer } from "node:http";

@@ -2,6 +2,8 @@
  * A large honest mesh gets complete results without a refusal: a server and a client agent with
  * ACLs, and a transparent proxy on the client. `SIZE=5000` runs the full size: 20,000
  * intentions over all services, and 20,000 for one of them.
+ *
+ * @module-tag ci
  */
 import { connect, type ClientHttp2Session } from "node:http2";
 import { afterAll, beforeAll, expect, test } from "vitest";

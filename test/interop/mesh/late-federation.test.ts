@@ -1,4 +1,7 @@
-/** @module-tag envoy */
+/**
+ * @module-tag envoy
+ * @module-tag ci
+ */
 import { test } from "vitest";
 import { eventually, startDevAgent } from "../harness/index.ts";
 import { startEnvoy } from "./envoy-process.ts";

@@ -1,6 +1,8 @@
 /**
  * Replication of intentions and config entries between datacenters of all programs, with ACLs that
  * deny by default.
+ *
+ * @module-tag ci
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {

@@ -1,8 +1,10 @@
 /**
  * Random sets of all kinds of config entries. Rollcall must store and refuse the same as Consul
- * 1.16.4, and Envoy must accept the resources of sidecars and gateways. `FULL_SIZE=1` tests 2,000
- * and 500 sets, and `SHARD=1/4` a quarter of them. With `RECORD=1` the test writes the results of
- * Consul to its recording.
+ * 1.16.4, and Envoy must accept the resources of sidecars and gateways. `FULL_SIZE=1` adds new
+ * sets, and `SEED=1 SEEDS=2000` a range. With `RECORD=1` the test writes the results of Consul to
+ * its recording.
+ *
+ * @module-tag ci
  */
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -27,13 +29,13 @@ import { SimRandom } from "../../../src/platform/sim/index.ts";
 import {
   eventually,
   IS_FULL_SIZE,
-  shardOf,
   nextAddress,
   nextPort,
   Program,
   type AgentProcess,
   TEST_TIMEOUT_MS,
 } from "../harness/index.ts";
+import { furtherSeeds, SEED_TIME_MS } from "../harness/seeds.ts";
 import { startMeshAgent, waitForMesh } from "./mesh-agent.ts";
 import type { RandomEntry } from "./random-config-entries.ts";
 import { randomGatewayEntries } from "./random-gateway-entries.ts";
@@ -42,11 +44,13 @@ import { RandomMeshEntries } from "./random-mesh-entries.ts";
 const ENVOY = nextAddress();
 const RECORDING = new URL("../testdata/mesh-entries-1.16.json", import.meta.url);
 
-/** Returns the numbers of the sets. */
-const setsOf = (usual: number, full: number): readonly number[] =>
-  shardOf(Array.from({ length: IS_FULL_SIZE ? full : usual }, (_, at) => at));
+/** Yields the numbers of the sets. */
+function* setsOf(title: string, usualCount: number): Generator<number> {
+  yield* Array.from({ length: usualCount }, (_, at) => at);
+  yield* furtherSeeds(title, usualCount);
+}
 
-/** The full size sends 200,000 requests, and reuses its connections. */
+/** The full size sends tens of thousands of requests, and reuses its connections. */
 const connections = new HttpAgent({ keepAlive: IS_FULL_SIZE });
 const http = (
   host: string,
@@ -180,8 +184,7 @@ describe("a server", () => {
     applyOurs = await connect(await startMeshAgent({ flags }));
   });
 
-  const sets = setsOf(40, 2000);
-  const options = { tags: ["consul-1_16"], timeout: TEST_TIMEOUT_MS + sets.length * 3000 };
+  const options = { tags: ["consul-1_16"], timeout: TEST_TIMEOUT_MS + 40 * 3000 + SEED_TIME_MS };
   test("stores and refuses like Consul 1.16", options, async () => {
     // With several threads, a data race in Consul's controller of API gateways can end its process.
     const env = { GOMAXPROCS: "1" };
@@ -189,7 +192,7 @@ describe("a server", () => {
     const applyTheirs = await connect(consul);
     const counts = { stored: 0, "refused with the same text": 0, "refused with another text": 0 };
     const lines: string[] = [];
-    for (const set of sets) {
+    for (const set of setsOf("sets for Consul", 40)) {
       const changes = changesOf(set);
       const [ours, theirs] = await Promise.all([
         applyOurs(changes),
@@ -208,7 +211,7 @@ describe("a server", () => {
       }
       lines.push(JSON.stringify(summarize(theirs).join(" ")));
     }
-    console.log(`${sets.length} sets`, counts);
+    console.log(`${lines.length} sets`, counts);
     if (process.env["RECORD"] === "1") writeFileSync(RECORDING, `[\n  ${lines.join(",\n  ")}\n]\n`);
   });
 
@@ -297,10 +300,9 @@ const BOOTSTRAP = {
   },
 };
 
-const envoySets = setsOf(12, 500);
 test(
   "Envoy accepts the resources",
-  { tags: ["envoy"], timeout: TEST_TIMEOUT_MS + envoySets.length * 10_000 },
+  { tags: ["envoy"], timeout: TEST_TIMEOUT_MS + 12 * 10_000 + SEED_TIME_MS },
   async () => {
     const platform = nodePlatform();
     const refusals: unknown[] = [];
@@ -343,7 +345,7 @@ test(
     ]);
     await eventually("Envoy connects", async () => subscriber, Boolean);
     const seen = new Set<string>();
-    for (const set of envoySets) {
+    for (const set of setsOf("sets for Envoy", 12)) {
       const all = await resourcesOf(set);
       expect(all, `set ${set}`).toHaveLength(PROXIES.length);
       for (const resources of all) {

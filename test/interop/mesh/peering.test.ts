@@ -1,6 +1,8 @@
 /**
  * Real processes peer with each other: Rollcall with Rollcall, and with Consul 1.16.4 in both
  * roles. `RECORD=1` rewrites the recording that `src/server/peering/peer-stream.test.ts` replays.
+ *
+ * @module-tag ci
  */
 import { Resolver } from "node:dns/promises";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -3,6 +3,7 @@
  * Envoys.
  *
  * @module-tag envoy
+ * @module-tag ci
  */
 import { createServer } from "node:net";
 import { connect, type ConnectionOptions } from "node:tls";

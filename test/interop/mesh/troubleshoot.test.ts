@@ -1,6 +1,8 @@
 /**
  * `rollcall troubleshoot A B` through a client agent with a server of either program, and the
  * commands that it advises.
+ *
+ * @module-tag ci
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";

@@ -6,6 +6,7 @@
  * @module-tag user-namespaces
  * @module-tag ip
  * @module-tag openssl
+ * @module-tag ci
  */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";

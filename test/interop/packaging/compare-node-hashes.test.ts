@@ -3,6 +3,7 @@
  *
  * @module-tag gpg
  * @module-tag curl
+ * @module-tag nightly
  */
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";

@@ -1,6 +1,8 @@
 /**
  * `npm run build:exe`: the single executable, in a root directory that contains only the C
  * libraries.
+ *
+ * @module-tag ci
  */
 import { execFileSync } from "node:child_process";
 import { Resolver } from "node:dns/promises";
@@ -64,22 +66,11 @@ test(
   },
 );
 
-test(
-  "passes the smoke test that the workflow runs on Windows and macOS",
-  { tags: "ci" },
-  async () => {
-    const script = fileURLToPath(
-      new URL("../../../scripts/release/smoke-test.ts", import.meta.url),
-    );
-    const { code, stdout, stderr } = await run([
-      process.execPath,
-      script,
-      executable,
-      nextAddress(),
-    ]);
-    expect(code, stdout + stderr).toBe(0);
-  },
-);
+test("passes the smoke test that the workflow runs on Windows and macOS", async () => {
+  const script = fileURLToPath(new URL("../../../scripts/release/smoke-test.ts", import.meta.url));
+  const { code, stdout, stderr } = await run([process.execPath, script, executable, nextAddress()]);
+  expect(code, stdout + stderr).toBe(0);
+});
 
 test("a copy named consul starts its version with Consul's line", async () => {
   const copy = join(root, "consul");

@@ -1,4 +1,8 @@
-/** Renders the Helm chart. test/interop/platforms/kubernetes.test.ts runs it. */
+/**
+ * Renders the Helm chart. test/interop/platforms/kubernetes.test.ts runs it.
+ *
+ * @module-tag nightly
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

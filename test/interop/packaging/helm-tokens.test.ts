@@ -4,6 +4,7 @@
  * @module-tag helm
  * @module-tag curl
  * @module-tag jq
+ * @module-tag nightly
  */
 import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";

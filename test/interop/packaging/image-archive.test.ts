@@ -1,6 +1,8 @@
 /**
  * The archive of the container image, without an engine. The tests in test/interop/platforms/ run
  * it on Docker and Kubernetes.
+ *
+ * @module-tag extended
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -66,7 +68,7 @@ async function expectRunAsEntryPoint(agent: Program, entryPoint: readonly string
 
 test(
   "the image has its full name, its labels and the manual, and starts an agent as consul with the added groups, and an app under rollcall run",
-  { tags: ["ci", "root-namespaces", "apt-get", "dpkg-deb"] },
+  { tags: ["root-namespaces", "apt-get", "dpkg-deb"] },
   async () => {
     const [layout, root] = [createDirectory(), createDirectory()];
     const unpack = async (archive: string, directory: string): Promise<void> => {

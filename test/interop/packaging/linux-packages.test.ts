@@ -5,6 +5,7 @@
  * @module-tag root-namespaces
  * @module-tag debootstrap
  * @module-tag dpkg-deb
+ * @module-tag nightly
  */
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

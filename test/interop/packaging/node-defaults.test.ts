@@ -1,4 +1,8 @@
-/** bin/rollcall does not inherit the defaults of Node. executable.test.ts runs the same tests. */
+/**
+ * bin/rollcall does not inherit the defaults of Node. executable.test.ts runs the same tests.
+ *
+ * @module-tag nightly
+ */
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { testNodeDefaults } from "./node-defaults.ts";

@@ -1,6 +1,8 @@
 /**
  * Tests the npm packages: packs them, installs them into an empty project, and uses them there as
  * users would.
+ *
+ * @module-tag nightly
  */
 import {
   mkdirSync,

@@ -1,4 +1,8 @@
-/** The packages and the image of a release: the same contents give the same bytes. */
+/**
+ * The packages and the image of a release: the same contents give the same bytes.
+ *
+ * @module-tag nightly
+ */
 import { expect, test } from "vitest";
 import { AGENT_NODE, createDirectory, run } from "../harness/index.ts";
 

@@ -2,6 +2,7 @@
  * The SBOM of a release, for the present bundle.
  *
  * @module-tag executable-node
+ * @module-tag nightly
  */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

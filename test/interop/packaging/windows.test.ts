@@ -4,6 +4,7 @@
  *
  * @module-tag wine
  * @module-tag root-namespaces
+ * @module-tag nightly
  */
 import { X509Certificate } from "node:crypto";
 import { Resolver } from "node:dns/promises";

@@ -36,9 +36,8 @@ test("the end of a box ends its processes, and removes the cgroups that they mad
   expect(await findCgroups(name)).toBe("");
 });
 
-test("a box has the CPU weight that its test asks for", async ({ skip }) => {
+test("a box has the CPU weight that its test asks for", async () => {
   await using box = await Box.start([], { cpuWeight: 3 });
   const { stdout } = await box.run("cd /sys/fs/cgroup; cat cpu.weight cpu*/cpu.shares");
-  if (stdout === "") skip("the cgroups of this machine have no CPU controller");
-  expect(stdout).toMatch(/^(300|3072)\n/);
+  expect(stdout, "the cgroups need a CPU controller").toMatch(/^(300|3072)\n/);
 });

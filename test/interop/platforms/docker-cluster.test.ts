@@ -1,6 +1,8 @@
 /**
  * The life of a secure cluster on Docker, by the commands of docs/deploy/image.md and
  * docs/runbooks/containers.md.
+ *
+ * @module-tag nightly
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";

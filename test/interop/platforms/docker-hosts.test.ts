@@ -1,6 +1,8 @@
 /**
  * docs/deploy/compose.md on real engines, with TLS and ACLs that deny. The box is the Docker host.
  * The server and a caller are in another network namespace, so requests cross the published ports.
+ *
+ * @module-tag nightly
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -1,6 +1,8 @@
 /**
  * The image of a release on Docker, with the inputs of compose files and Dockerfiles that are
  * written for Consul's image.
+ *
+ * @module-tag nightly
  */
 import {
   mkdtempSync,

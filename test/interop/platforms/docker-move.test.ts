@@ -1,6 +1,8 @@
 /**
  * A container of Consul is replaced by one of the release's image, on the same volume, and back.
  * Consul's program runs in place of /bin/consul, as the user of the official image.
+ *
+ * @module-tag nightly
  */
 import { chmodSync, chownSync, mkdirSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

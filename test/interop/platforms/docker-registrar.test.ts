@@ -1,5 +1,7 @@
 /**
  * An agent in the image registers the containers of a real engine (docs/services/containers.md).
+ *
+ * @module-tag nightly
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

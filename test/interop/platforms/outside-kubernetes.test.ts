@@ -1,6 +1,8 @@
 /**
  * The servers' side of docs/deploy/machines-and-kubernetes.md. The other machine stands for a
  * Kubernetes node, and makes requests as consul-k8s does: with a token and without a certificate.
+ *
+ * @module-tag nightly
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -3,6 +3,7 @@
  * agent's recursor.
  *
  * @module-tag dnsmasq
+ * @module-tag ci
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -92,32 +93,28 @@ async function lookUpOverTcp(
 const dataOf = ({ answers }: DecodedMessage): unknown[] =>
   answers.map((record) => (record.type === "OPT" ? undefined : record.data));
 
-test(
-  "dnsmasq forwards .consul names and reverse lookups to the agent",
-  { tags: "ci" },
-  async () => {
-    await using agent = await startDevAgent();
-    const forwardings = fileOfSection("dnsmasq")
-      .split("\n")
-      .filter((line) => line.endsWith("#8600"))
-      .map((line) => `--${line.replace("127.0.0.1", agent.address)}`);
-    await using _forwarder = await startDnsmasq(FORWARDER, forwardings);
-    for (let i = 1; i <= 40; i++) {
-      const Service = { Service: "web", Port: 8000 + i };
-      const body = JSON.stringify({ Node: `n${i}`, Address: `10.7.0.${i}`, Service });
-      await agent.request("/v1/catalog/register", { method: "PUT", body });
-    }
-    expect(dataOf(await lookUpOverUdp(FORWARDER, PORT, "n1.node.consul"))).toEqual(["10.7.0.1"]);
-    expect(dataOf(await lookUpOverTcp(FORWARDER, PORT, "web.service.consul"))).toHaveLength(40);
-    const srv = await lookUpOverUdp(FORWARDER, PORT, "_web._tcp.service.consul", "SRV");
-    expect(dataOf(srv)[0]).toMatchObject({ priority: 1, weight: 1 });
-    expect(dataOf(await lookUpOverUdp(FORWARDER, PORT, "7.0.7.10.in-addr.arpa", "PTR"))).toEqual([
-      "n7.node.dc1.consul",
-    ]);
-    const missing = await lookUpOverUdp(FORWARDER, PORT, "ghost.service.consul");
-    expect([missing.rcode, missing.authorities[0]?.type]).toEqual(["NXDOMAIN", "SOA"]);
-  },
-);
+test("dnsmasq forwards .consul names and reverse lookups to the agent", async () => {
+  await using agent = await startDevAgent();
+  const forwardings = fileOfSection("dnsmasq")
+    .split("\n")
+    .filter((line) => line.endsWith("#8600"))
+    .map((line) => `--${line.replace("127.0.0.1", agent.address)}`);
+  await using _forwarder = await startDnsmasq(FORWARDER, forwardings);
+  for (let i = 1; i <= 40; i++) {
+    const Service = { Service: "web", Port: 8000 + i };
+    const body = JSON.stringify({ Node: `n${i}`, Address: `10.7.0.${i}`, Service });
+    await agent.request("/v1/catalog/register", { method: "PUT", body });
+  }
+  expect(dataOf(await lookUpOverUdp(FORWARDER, PORT, "n1.node.consul"))).toEqual(["10.7.0.1"]);
+  expect(dataOf(await lookUpOverTcp(FORWARDER, PORT, "web.service.consul"))).toHaveLength(40);
+  const srv = await lookUpOverUdp(FORWARDER, PORT, "_web._tcp.service.consul", "SRV");
+  expect(dataOf(srv)[0]).toMatchObject({ priority: 1, weight: 1 });
+  expect(dataOf(await lookUpOverUdp(FORWARDER, PORT, "7.0.7.10.in-addr.arpa", "PTR"))).toEqual([
+    "n7.node.dc1.consul",
+  ]);
+  const missing = await lookUpOverUdp(FORWARDER, PORT, "ghost.service.consul");
+  expect([missing.rcode, missing.authorities[0]?.type]).toEqual(["NXDOMAIN", "SOA"]);
+});
 
 test("the agent forwards other names to dnsmasq, including those that are addresses of services", async () => {
   const flags = [`-recursor=${UPSTREAM}:${PORT}`, '-hcl=dns_config { recursor_timeout = "2m" }'];

@@ -5,6 +5,7 @@
  *
  * @module-tag root-namespaces
  * @module-tag curl
+ * @module-tag nightly
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { SecureMachine } from "./secure-machine.ts";

@@ -3,6 +3,7 @@
  * go-client/ lists what a read record lacks. The first build downloads the modules.
  *
  * @module-tag go
+ * @module-tag nightly
  */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

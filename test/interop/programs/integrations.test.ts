@@ -5,6 +5,7 @@
  *
  * @module-tag root-namespaces
  * @module-tag curl
+ * @module-tag nightly
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";

@@ -2,6 +2,8 @@
  * Runs the guides for Spring, Go, Python and Node as their pages show them: once without ACLs, and
  * once with only the policy of the page. The shell of a page has no network, so each test first
  * downloads the packages of its guide.
+ *
+ * @module-tag nightly
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

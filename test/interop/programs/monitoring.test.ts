@@ -4,6 +4,7 @@
  *
  * @module-tag prometheus
  * @module-tag promtool
+ * @module-tag nightly
  */
 import { Resolver } from "node:dns/promises";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -8,6 +8,7 @@
  * @module-tag jq
  * @module-tag nginx
  * @module-tag consul-template
+ * @module-tag nightly
  */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parsePage } from "../docs/page-blocks.ts";

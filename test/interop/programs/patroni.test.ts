@@ -7,6 +7,7 @@
  * @module-tag patroni
  * @module-tag dig
  * @module-tag root-namespaces
+ * @module-tag nightly
  */
 import { chmodSync, chownSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

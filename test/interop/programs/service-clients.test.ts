@@ -1,6 +1,8 @@
 /**
  * A service that uses the npm package `consul` registers itself, finds instances, and reads its
  * configuration from keys.
+ *
+ * @module-tag nightly
  */
 import { expect, test } from "vitest";
 import { eventually, Program, startDevAgent, type AgentProcess } from "../harness/index.ts";

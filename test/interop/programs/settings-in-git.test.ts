@@ -1,6 +1,8 @@
 /**
  * Runs the sections of docs/kv/settings-in-git.md that need Spring or OpenTofu.
  * test/interop/docs/docs-examples.test.ts runs the others.
+ *
+ * @module-tag nightly
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

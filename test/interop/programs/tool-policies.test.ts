@@ -2,6 +2,8 @@
  * Runs client libraries and the `consul` command with the policies of docs/develop/integrations.md,
  * on agents of Rollcall and Consul: each tool works, and needs every rule. tools-prometheus,
  * tools-haproxy and patroni test the policies of these tools.
+ *
+ * @module-tag nightly
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

@@ -4,6 +4,7 @@
  * socket lists the servers of each backend, and requests to its frontend reach them.
  *
  * @module-tag haproxy
+ * @module-tag nightly
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

@@ -4,6 +4,7 @@
  * catalog, and drops deregistered ones.
  *
  * @module-tag prometheus
+ * @module-tag nightly
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

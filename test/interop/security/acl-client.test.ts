@@ -1,5 +1,7 @@
 /**
  * A Rollcall client of a server of either program, with ACLs and `default_policy = "deny"`.
+ *
+ * @module-tag ci
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

@@ -2,6 +2,8 @@
  * Sends the same logins to a Consul server and to a Rollcall server, which use the same identity
  * providers: key sets, an OpenID Connect issuer, and a stand-in for the Kubernetes API. Both must
  * respond as in the recording of Consul.
+ *
+ * @module-tag ci
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

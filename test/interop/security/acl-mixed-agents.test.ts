@@ -1,4 +1,8 @@
-/** Client agents with ACLs and servers of either program: tokens work on both sides. */
+/**
+ * Client agents with ACLs and servers of either program: tokens work on both sides.
+ *
+ * @module-tag ci
+ */
 import { beforeAll, describe, expect, test } from "vitest";
 import {
   eventually,

@@ -2,6 +2,8 @@
  * Access control in a cluster of three servers, one of which may run Consul: with either program as
  * the leader, tokens that any server creates work on all, and an anonymous request gets the same
  * response from all. A snapshot of that cluster keeps its tokens in a new one.
+ *
+ * @module-tag ci
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

@@ -3,6 +3,7 @@
  * src/cli/history/acl-undo.test.ts has the other cases.
  *
  * @module-tag linux
+ * @module-tag ci
  */
 import { Client } from "@rollcall/client";
 import { expect, test } from "vitest";

@@ -1,6 +1,8 @@
 /**
  * Client agents without certificate files (`auto_encrypt`): servers of both programs issue
  * certificates to client agents of both, and accept no other connections.
+ *
+ * @module-tag ci
  */
 import { connect } from "node:tls";
 import { beforeAll, expect, test } from "vitest";

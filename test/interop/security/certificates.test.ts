@@ -2,6 +2,7 @@
  * `rollcall tls` beside `consul tls`: the same output, files and certificates.
  *
  * @module-tag openssl
+ * @module-tag ci
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -2,6 +2,8 @@
  * Checks the files of `rollcall secure init` and the rendered Helm chart against each sentence of
  * the checklist in SECURITY.md. src/cli/secure/running-cluster.test.ts and
  * test/interop/platforms/kubernetes.test.ts run these files.
+ *
+ * @module-tag ci
  */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

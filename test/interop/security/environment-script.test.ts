@@ -1,17 +1,20 @@
-/** The `environment.sh` of `rollcall secure init` finds its certificates in real shells. */
+/**
+ * The `environment.sh` of `rollcall secure init` finds its certificates in real shells.
+ *
+ * @module-tag ci
+ */
 import { copyFileSync, mkdirSync, realpathSync, renameSync } from "node:fs";
 import { expect, test } from "vitest";
-import { createDirectory, findProgram, ROLLCALL, run } from "../harness/index.ts";
+import { createDirectory, ROLLCALL, run } from "../harness/index.ts";
 
 const PRINT = 'printf "%s\\n" "$CONSUL_CACERT" "$CONSUL_CLIENT_CERT" "$CONSUL_CLIENT_KEY"';
 const pathsIn = (directory: string): string =>
   ["ca", "certificate", "key"].map((name) => `${directory}/operator/${name}.pem\n`).join("");
 
-test.for(["sh", "bash --norc", "zsh", "busybox ash"])(
-  "works from any location in %s",
-  async (shell, { skip }) => {
-    const [program = "", ...args] = shell.split(" ");
-    skip(findProgram(program) === undefined, `${program} is not installed`);
+for (const shell of ["sh", "bash --norc", "zsh", "busybox ash"]) {
+  const [program = "", ...args] = shell.split(" ");
+  const tags = program === "zsh" || program === "busybox" ? [program] : [];
+  test(`works from any location in ${shell}`, { tags }, async () => {
     const root = realpathSync(createDirectory());
     const source = async (script: string): Promise<string> => {
       const { stdout, stderr } = await run([program, ...args, "-euc", `cd "$0"; ${script}`, root]);
@@ -33,5 +36,5 @@ test.for(["sh", "bash --norc", "zsh", "busybox ash"])(
     ]) {
       expect(await source(script)).toBe(pathsIn(`${root}/Jo's files/prod`));
     }
-  },
-);
+  });
+}

@@ -2,6 +2,8 @@
  * Tests an agent under attack: thousands of connections that send nothing or half a request, or
  * never read the response, and a flood of invalid DNS packets. Other clients still get responses,
  * memory stays bounded, and the agent closes all sockets when the attackers disconnect.
+ *
+ * @module-tag ci
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";

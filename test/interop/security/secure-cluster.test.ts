@@ -1,6 +1,8 @@
 /**
  * The files of `rollcall secure init` start a cluster in which all connections are encrypted, also
  * if one server runs Consul. Rollcall's commands manage it over HTTPS.
+ *
+ * @module-tag ci
  */
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

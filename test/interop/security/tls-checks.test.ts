@@ -1,6 +1,8 @@
 /**
  * HTTPS checks of both programs have the same results, and use the agent's certificates only if
  * `enable_agent_tls_for_checks` is set.
+ *
+ * @module-tag ci
  */
 import { once } from "node:events";
 import { createServer } from "node:https";

@@ -2,6 +2,8 @@
  * Client agents with wrong TLS settings: one log line of a Rollcall agent names the cause, the
  * address of the other side, and what to change, whether the agent is the server or the client. The
  * other side is Rollcall or Consul.
+ *
+ * @module-tag ci
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { testFile } from "../../../src/tls/testkit.ts";

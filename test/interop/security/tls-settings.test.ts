@@ -1,6 +1,8 @@
 /**
  * Servers of both programs with every combination of TLS settings: which connections they accept on
  * the ports 8300 and 8501, and which of them a client agent can call.
+ *
+ * @module-tag ci
  */
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";

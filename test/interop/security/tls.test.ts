@@ -2,6 +2,8 @@
  * Mutual TLS and access control in a datacenter of Rollcall and another program, which is Consul or
  * Rollcall again: each leads, follows, and is a client with a certificate from the servers
  * (`auto_encrypt`), and each calls the other in another datacenter.
+ *
+ * @module-tag ci
  */
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";

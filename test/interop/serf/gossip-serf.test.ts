@@ -3,6 +3,7 @@
  * processes: both sides join, probe, suspect and mark as failed.
  *
  * @module-tag serf
+ * @module-tag ci
  */
 import { afterEach, expect, test } from "vitest";
 import {

@@ -4,6 +4,7 @@
  * leaves. The agents differ in compression, checksums and encryption.
  *
  * @module-tag serf
+ * @module-tag ci
  */
 import { randomBytes } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";

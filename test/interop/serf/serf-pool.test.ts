@@ -4,6 +4,7 @@
  * reach the other.
  *
  * @module-tag serf
+ * @module-tag ci
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,6 +1,8 @@
 /**
  * The edges that the web UI draws, on random meshes: their verdicts are those of
  * `/v1/agent/connect/authorize`. The agent runs in this process. `FULL_SIZE=1` tests 200 meshes.
+ *
+ * @module-tag nightly
  */
 import { Client, type Intention } from "@rollcall/client";
 import { expect, test } from "vitest";

@@ -2,6 +2,7 @@
  * The policy editor, auth methods and binding rules, with strong and weak tokens.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { generateKeyPairSync, sign } from "node:crypto";
 import { rootCertificates } from "node:tls";

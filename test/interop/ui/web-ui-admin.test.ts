@@ -3,6 +3,7 @@
  * in an empty one.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -3,6 +3,7 @@
  * so that 20 datacenters stay cheap.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { readFile } from "node:fs/promises";
 import type { DatacenterMap } from "@rollcall/client";

@@ -2,6 +2,7 @@
  * The editor of values in a real browser, under the content security policy of the agent.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { Browser, BrowserContextOptions } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -2,6 +2,7 @@
  * The web UI of a new cluster: the commands that its empty pages offer, and the manual.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { dirname } from "node:path";
 import type { Browser } from "playwright-core";

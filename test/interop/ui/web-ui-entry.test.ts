@@ -2,6 +2,7 @@
  * The ways into the web UI: from a new secure cluster, a chat message, and the demo's shop.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";

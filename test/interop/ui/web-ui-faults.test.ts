@@ -3,6 +3,7 @@
  * results of checks.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { createServer } from "node:http";
 import { once } from "node:events";

@@ -2,6 +2,7 @@
  * The frame of the web UI: its security policy, the keyboard, the search's actions, and old links.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -3,6 +3,7 @@
  * Undo.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -2,6 +2,7 @@
  * Key/Value and Changes: values and authors, masked secrets, rollouts, import and export.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { readFileSync } from "node:fs";
 import type { KvEntry, UsageReport } from "@rollcall/client";

@@ -4,6 +4,7 @@
  * behind a reverse proxy with a prefix.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";

@@ -2,6 +2,7 @@
  * The search and the table of contents of the manual that an agent serves.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";

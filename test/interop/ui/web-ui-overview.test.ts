@@ -2,6 +2,7 @@
  * Overview and its service map, from an empty datacenter to one with hundreds of services.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { UsageReport } from "@rollcall/client";
 import type { Browser, Page } from "playwright-core";

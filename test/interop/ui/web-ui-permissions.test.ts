@@ -2,6 +2,7 @@
  * The UI disables each action that the token doesn't allow, and only those.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { Browser, Page, Request } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";

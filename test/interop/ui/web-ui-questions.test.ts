@@ -3,6 +3,7 @@
  * on the home page, and may click three times.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { readFile } from "node:fs/promises";
 import { Client } from "@rollcall/client";

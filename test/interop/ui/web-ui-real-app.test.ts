@@ -4,6 +4,7 @@
  * story, in their order.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { createSocket } from "node:dgram";
 import type { Browser, Page } from "playwright-core";

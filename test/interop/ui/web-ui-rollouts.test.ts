@@ -2,6 +2,7 @@
  * Apps under `rollcall run`: a stopped rollout, the change that the UI offers to undo, and crashes.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { Client } from "@rollcall/client";
 import type { Browser } from "playwright-core";

@@ -2,6 +2,7 @@
  * A service's routes and Diagnose in a browser, and the same answer from the command.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";

@@ -2,6 +2,7 @@
  * A service's page, Diagnose and prepared queries, in two datacenters with ACLs that deny.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { Client } from "@rollcall/client";
 import type { Browser, Locator, Page } from "playwright-core";

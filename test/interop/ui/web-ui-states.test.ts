@@ -2,6 +2,7 @@
  * The web UI with invalid tokens, a lost quorum or a stopped agent, and behind a reverse proxy.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import { createServer, request } from "node:http";
 import type { Browser, Page } from "playwright-core";

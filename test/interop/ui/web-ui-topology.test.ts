@@ -4,6 +4,7 @@
  *
  * @module-tag chromium
  * @module-tag prometheus
+ * @module-tag nightly
  */
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";

@@ -4,6 +4,7 @@
  * old, so nothing can be unused for days: the tests ask about 1 second.
  *
  * @module-tag chromium
+ * @module-tag nightly
  */
 import type { UsageReport } from "@rollcall/client";
 import type { Browser, Page } from "playwright-core";

@@ -104,6 +104,10 @@ const CHANGE_MAX_BYTES = 4000;
 /** The most bytes for a list whose instances have a new order. */
 const SHUFFLED_MAX_BYTES = 10_000;
 
+/** A known failure: the change takes 1,200 bytes, and four background calls coincide with it. */
+const KNOWN_EXCESS = { title: "the list of services", maxBytes: 51 };
+const localBytesByTitle = new Map<string, number>();
+
 // The configuration of a proxy uses the calls of `/v1/health/connect` for its upstreams, those of
 // the list of services for remote mesh gateways, and polls its prepared queries.
 test.for<readonly [string, Start, number?]>([
@@ -156,7 +160,11 @@ test.for<readonly [string, Start, number?]>([
   // A client agent gets the result of a failover as that of a local query, and so as a whole.
   if (title.endsWith("fails over")) return;
 
-  // An expected failure: the change takes 1,200 bytes, and four background calls coincide with it.
-  const knownExcess = title === "the list of services" ? 51 : 0;
-  expect(Math.max(0, local - maxBytes), "bytes above the bound").toBe(knownExcess);
+  localBytesByTitle.set(title, local);
+  const excess = title === KNOWN_EXCESS.title ? KNOWN_EXCESS.maxBytes : 0;
+  expect(local).toBeLessThanOrEqual(maxBytes + excess);
+});
+
+test.fails(`only the change reaches the client agent: ${KNOWN_EXCESS.title}`, () => {
+  expect(localBytesByTitle.get(KNOWN_EXCESS.title) ?? 0).toBeLessThanOrEqual(CHANGE_MAX_BYTES);
 });

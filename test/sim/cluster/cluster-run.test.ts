@@ -1,3 +1,4 @@
+/** @module-tag simulation */
 // Raft clusters with log, transport and disk, under faults; `npm run sim -- --seeds 2000` for more.
 import { expect, test } from "vitest";
 import { runCluster } from "./cluster-run.ts";

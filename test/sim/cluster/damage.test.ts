@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Servers that are damaged or stalled; `npm run sim -- --damage` and `--damaged-datacenters` for
 // more.
 import { expect, onTestFinished, test } from "vitest";

@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Each deliberate bug is detected by a seed of its range, and that seed finds no violation without
 // the bug.
 import { assert, expect, test } from "vitest";

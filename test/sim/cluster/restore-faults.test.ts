@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Restores together with other faults; `npm run sim -- --restores` for more.
 import { expect } from "vitest";
 import { testSeeds } from "../harness/seed-tests.ts";

@@ -1,3 +1,4 @@
+/** @module-tag simulation */
 // Hundreds of clusters of Raft cores; `npm run sim -- --cores --seeds 20000` for more.
 import { expect } from "vitest";
 import { runCores, runRestarts } from "./core-run.ts";

@@ -2,6 +2,7 @@
  * The explorations with two kinds of faults at once, and the other large ones.
  *
  * @module-tag nightly
+ * @module-tag simulation
  */
 import { expect, test } from "vitest";
 import { describeBounds, NIGHTLY_BOUNDS } from "./explore-bounds.ts";

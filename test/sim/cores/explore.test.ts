@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // All states of a few Raft cores within bounds. explore-pairs.test.ts has the larger explorations.
 import { expect, test } from "vitest";
 import { MUTANTS } from "../cluster/mutants.ts";

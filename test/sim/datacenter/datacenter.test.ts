@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Datacenters of complete agents, over HTTP, under faults;
 // `npm run sim -- --datacenters --seeds 500` for more.
 import { assert, expect, test } from "vitest";

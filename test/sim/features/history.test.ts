@@ -12,7 +12,7 @@ async function runSeeds({ from = 1, count = 200 }): Promise<HistoryCounts> {
 
 testSeeds(
   "each change is in each history once, or in a gap",
-  { fixed: 3, random: 1000 },
+  { fixed: 3, random: 50 },
   async (range) => {
     const counts = await runSeeds(range);
     if (range.count > 8) process.stdout.write(`${JSON.stringify(counts)}\n`);

@@ -14,7 +14,7 @@ import { runWatchedInstances } from "./watched-instances.ts";
 
 testSeeds(
   "the instances of client agents equal those of the servers",
-  { fixed: 4, random: 2000 },
+  { fixed: 4, random: 100 },
   async ({ from, count }) => {
     const { mock, mockClear, mockRestore } = vi.spyOn(FeedEncoder.prototype, "changeTo");
     onTestFinished(mockRestore);

@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Five datacenters with an unreliable WAN; SEED=1 SEEDS=100 for more.
 import { expect } from "vitest";
 import { runFederation } from "./federation.ts";

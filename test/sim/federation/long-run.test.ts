@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Two datacenters for 400 days, with a census of the heap.
 import { expect, test } from "vitest";
 import type { Steps } from "../../../src/collections/index.ts";

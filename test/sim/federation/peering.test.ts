@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Three datacenters that peer. SEED=1 SEEDS=5000 for more, with `-t model` or `-t agents`.
 import { expect } from "vitest";
 import { runPeering } from "./peering.ts";

@@ -1,22 +1,22 @@
 /**
  * Defines the tests of a simulation. Fixed seeds always run, so that a run can be repeated; random
- * ones need `FULL_SIZE=1`. `SEED=4711 npx vitest run test/sim/cluster/cluster-run.test.ts` repeats
- * one seed, and `SEED=1 SEEDS=2000` runs a range.
+ * ones are nightly. `SEED=4711 npx vitest run test/sim/cluster/cluster-run.test.ts` repeats one
+ * seed, and `SEED=1 SEEDS=2000` runs a range.
  */
 /* oxlint-disable no-restricted-globals -- the environment of the test run selects the seeds */
 import { test } from "vitest";
-import { nodePlatform } from "../../../src/platform/node/index.ts";
+import { newSeeds, SEED_TIME_MS } from "./new-seeds.ts";
 import type { SeedRange } from "./seed-range.ts";
 
-/** The limit of random seeds. It is small enough that seeds stay exact integers after additions. */
-const SEED_MAX = 2 ** 40;
 /** The timeout of a test for which `SEEDS` selects a large range. */
 const TIMEOUT_MS = 24 * 3_600_000;
+const BATCH_TIMEOUT_MS = 20 * 60_000;
 
 interface SeedCounts {
   readonly fixed: number;
   /** The number of fixed seeds after the first ones, which only the nightly suite runs. */
   readonly further?: number;
+  /** The size of one batch of random seeds. */
   readonly random: number;
 }
 
@@ -27,12 +27,9 @@ export function testSeeds(
   run: (range: SeedRange) => void | Promise<void>,
 ): void {
   const define = (kind: string, { from, count }: SeedRange): void => {
-    const tags = kind === "random" || kind === "further" ? ["nightly"] : [];
+    const tags = kind === "further" ? ["nightly"] : [];
     const options = kind === "given" && count > 100 ? { tags, timeout: TIMEOUT_MS } : { tags };
-    test(`${title}: ${count} ${kind} seeds`, options, async () => {
-      if (kind === "random") process.stdout.write(`${title}: SEED=${from} SEEDS=${count}\n`);
-      await run({ from, count });
-    });
+    test(`${title}: ${count} ${kind} seeds`, options, () => run({ from, count }));
   };
   const { SEED, SEEDS = 1 } = process.env;
   if (SEED !== undefined) return define("given", { from: Number(SEED), count: Number(SEEDS) });
@@ -40,8 +37,8 @@ export function testSeeds(
   if (counts.further !== undefined) {
     define("further", { from: 1 + counts.fixed, count: counts.further });
   }
-  const from = Math.floor(nodePlatform().random.float() * SEED_MAX);
-  // Each shard draws its own seeds, so only the number of shards matters.
-  const shardCount = Number(process.env["SHARD"]?.split("/")[1] ?? 1);
-  define("random", { from, count: Math.ceil(counts.random / shardCount) });
+  const options = { tags: ["nightly"], timeout: SEED_TIME_MS + BATCH_TIMEOUT_MS };
+  test(`${title}: random seeds`, options, async () => {
+    for (const range of newSeeds(title, counts.random)) await run(range);
+  });
 }

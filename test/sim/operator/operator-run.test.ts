@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 import { expect, test } from "vitest";
 import { testSeeds } from "../harness/seed-tests.ts";
 import { runOperator } from "./operator-run.ts";

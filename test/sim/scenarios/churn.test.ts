@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Programs register, write and request ever new names. Everything that the agents keep for a name
 // must end at a bound.
 import { expect, onTestFinished, test } from "vitest";

@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Certificates that expire, are replaced and removed, while clocks jump;
 // `npm run sim -- --certificates --seeds 300` for more.
 import { expect } from "vitest";

@@ -1,3 +1,7 @@
+/**
+ * @module-tag simulation
+ * @module-tag extended
+ */
 // Datacenters with a hostile peer; `npm run sim -- --hostile --seeds 1000` for 100,000 runs.
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";

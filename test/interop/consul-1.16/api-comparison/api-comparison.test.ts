@@ -4,6 +4,8 @@
  *
  * After a change of the cases, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this
  * file.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";

@@ -3,6 +3,8 @@
  * a secret from an earlier response, and those for paths that redirect.
  *
  * After a change, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this file.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -3,6 +3,8 @@
  * `validate` and `migrate check` predict each failure of an agent.
  *
  * To record Consul again, set `CONSUL_1_16`, `FULL_SIZE=1` and `RECORD=1`.
+ *
+ * @module-tag ci
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,8 @@
-/** Which of its settings make an agent's certificate matter, and what the agent logs about it. */
+/**
+ * Which of its settings make an agent's certificate matter, and what the agent logs about it.
+ *
+ * @module-tag ci
+ */
 import { appendFileSync, copyFileSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { findCertificateFaults } from "../../../../src/agent/index.ts";

@@ -1,6 +1,8 @@
 /**
  * Checks which events each log level and format reports on the console, in files and in a monitor.
  * Consul 1.16 and Rollcall must both match the same table.
+ *
+ * @module-tag ci
  */
 import { Resolver } from "node:dns/promises";
 import { describe, expect, test } from "vitest";

@@ -2,6 +2,8 @@
  * Compares the number of DNS records for each buffer size with Consul 1.16.4.
  *
  * After a change, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this file.
+ *
+ * @module-tag ci
  */
 import { expect, test } from "vitest";
 import { query, showMessage } from "../../../../src/dns/testkit.ts";

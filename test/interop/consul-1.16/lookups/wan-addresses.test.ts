@@ -3,6 +3,8 @@
  * the catalog.
  *
  * After a change, record Consul again: set `CONSUL_1_16` and `RECORD=1`, and run this file.
+ *
+ * @module-tag ci
  */
 import { expect, test } from "vitest";
 import { query, showMessage } from "../../../../src/dns/testkit.ts";

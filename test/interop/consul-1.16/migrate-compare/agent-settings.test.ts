@@ -1,4 +1,8 @@
-/** `migrate compare` against agents with unusual settings. */
+/**
+ * `migrate compare` against agents with unusual settings.
+ *
+ * @module-tag ci
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -1,4 +1,8 @@
-/** `migrate compare` against a running agent of Consul, and a Rollcall agent in its place. */
+/**
+ * `migrate compare` against a running agent of Consul, and a Rollcall agent in its place.
+ *
+ * @module-tag ci
+ */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { ApiResponse, type RawResponse } from "../../../../src/api/index.ts";

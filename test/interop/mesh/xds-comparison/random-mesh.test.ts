@@ -1,4 +1,8 @@
-/** The random meshes must contain everything that can change the resources of a proxy. */
+/**
+ * The random meshes must contain everything that can change the resources of a proxy.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from "vitest";
 import { EntryList } from "../../../../src/mesh/config-entries/testkit.ts";
 import {

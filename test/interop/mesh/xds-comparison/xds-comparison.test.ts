@@ -1,14 +1,17 @@
 /**
  * Gives Consul 1.16.4 and Rollcall the same random meshes, and compares the resources of their
- * proxies and their bootstrap files. `FULL_SIZE=1` compares 1,000 meshes, and `SHARD=1/4` a quarter
- * of them. With `RECORD=1` the test writes what Consul has sent to its recording, which is needed
- * after each change of the generators.
+ * proxies and their bootstrap files. `FULL_SIZE=1` adds new groups of meshes, and `SEED=0 SEEDS=20`
+ * a range of groups. With `RECORD=1` the test writes what Consul has sent to its recording, which
+ * is needed after each change of the generators.
+ *
+ * @module-tag ci
  */
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
-import { eventually, IS_FULL_SIZE, shardOf, TEST_TIMEOUT_MS } from "../../harness/index.ts";
+import { eventually, TEST_TIMEOUT_MS } from "../../harness/index.ts";
+import { furtherSeeds, SEED_TIME_MS } from "../../harness/seeds.ts";
 import { unlistedDifferences } from "./compare.ts";
 import { DIFFERENCES, type Difference } from "./differences.ts";
 import { MeshGroup, type AppliedMesh, type Observation } from "./mesh-group.ts";
@@ -74,14 +77,21 @@ async function waitUntilEqual(
   return theirs as Observation;
 }
 
-const GROUPS = IS_FULL_SIZE ? Array.from({ length: 20 }, (_, at) => seedsOf(at)) : RECORDED;
+/** Yields each group's number, and its seeds. */
+function* listGroups(): Generator<readonly [number, readonly number[]]> {
+  yield* RECORDED.entries();
+  for (const group of furtherSeeds("groups of meshes", 1)) yield [group, seedsOf(group)];
+}
 
 test(
   "proxies get the resources of Consul 1.16",
-  { tags: ["consul-1_16"], timeout: TEST_TIMEOUT_MS + shardOf(GROUPS).flat().length * 7000 },
+  {
+    tags: ["consul-1_16"],
+    timeout: TEST_TIMEOUT_MS + RECORDED.flat().length * 7000 + SEED_TIME_MS,
+  },
   async () => {
     const recording: Recording = {};
-    for (const [group, seeds] of shardOf([...GROUPS.entries()])) {
+    for (const [group, seeds] of listGroups()) {
       await using consul = await MeshGroup.start("consul-1.16", group);
       await using rollcall = await MeshGroup.start("rollcall", group);
       for (const seed of seeds.filter((one) => one !== DIFFERENT_SEED)) {
@@ -91,7 +101,8 @@ test(
         const readConsul = () =>
           theirs.quietMs() > CONSUL_QUIET_MS ? theirs.observe() : undefined;
         const observation = await waitUntilEqual(mesh, readConsul, ours, new Set(DIFFERENCES));
-        if (!IS_FULL_SIZE) recording[seed] = { input: digestOf(mesh), observation };
+        if (RECORDED.flat().includes(seed))
+          recording[seed] = { input: digestOf(mesh), observation };
       }
     }
     if (process.env["RECORD"] === "1") {

@@ -98,7 +98,7 @@ const PROGRAMS = [...COMMANDS, ...TREES, ...SYSTEMD_TREES, ...ENVOYS];
 /** The gate provides these. scripts/test/tools.sh and peers.sh install the programs among them. */
 const GATE_REQUIREMENTS = `
   apt-get cgroups chromium curl dig dnsmasq dpkg-deb envoy executable-node ip iptables jq linux openssl
-  previous-release python3 root root-namespaces serf user-namespaces zsh`
+  perl pkill previous-release python3 root root-namespaces serf user-namespaces zsh`
   .trim()
   .split(/\s+/);
 

@@ -30,6 +30,7 @@ test.each([
   },
   {
     rule: "a command decodes a response with its route's schema, through src/api",
+    // `migrate` also reads what only Consul sends, and Envoy has an API of its own.
     paths:
       /^src\/(?:cli\/(?!migrate\/|troubleshoot\/envoy-admin)|run\/|forward\/|mesh\/proxy\/)(?!.*testkit)/,
     // Either a path without its method, or the parsing of a response's body.

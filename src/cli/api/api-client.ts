@@ -29,8 +29,6 @@ const DIAL_TIMEOUT_MS = 30_000;
 const BODY_MAX_BYTES = 500 * 1024 * 1024;
 const REDIRECTS_MAX = 10;
 
-export { unexpectedStatus };
-
 export class ApiClient extends Api implements Disposable {
   readonly #config: ApiConfig;
   readonly #platform: Platform;
@@ -119,22 +117,6 @@ export class ApiClient extends Api implements Disposable {
       throw error instanceof RollcallError ? error : failed("unexpected EOF", error);
     }
     return Buffer.concat(chunks);
-  }
-
-  /**
-   * Returns the body of a response with status 200.
-   *
-   * @throws {RollcallError} for other statuses too: `Unexpected response code: 500 (No cluster
-   *   leader)`
-   */
-  async fetch(
-    method: ApiRequest["method"],
-    path: string,
-    options: Omit<ApiRequest, "method" | "path"> = {},
-  ): Promise<string> {
-    const { status, body } = await this.send({ method, path, ...options });
-    if (status === 200) return body;
-    throw unexpectedStatus(status, body);
   }
 
   [Symbol.dispose](): void {

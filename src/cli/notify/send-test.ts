@@ -1,11 +1,8 @@
 /** `rollcall notify test`: makes the servers send a test message to each receiver. */
-import { jsonDecoder, NotifyTest } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { printable } from "../output/table.ts";
-
-const decodeResult = jsonDecoder(NotifyTest, { unknown: "ignore" });
 
 export const notifyTest: Command = {
   name: "notify test",
@@ -30,7 +27,7 @@ Usage: rollcall notify test [options]
     using api = await createApiClient(context);
     const { Server, Receivers } = await prefixErrors(
       "Error testing the receivers",
-      api.fetch("PUT", "/v1/operator/notify/test").then(decodeResult),
+      api.call("PUT /v1/operator/notify/test"),
     );
     if (!Receivers?.length) {
       throw new Failure(

@@ -1,4 +1,4 @@
-// The bytes of Consul 1.8.7, and the file that one of its client agents has stored.
+// The bytes of Consul 1.16.4, and the file that a Consul client agent has stored.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { MsgpackReader } from "../encoding/msgpack/index.ts";
@@ -26,18 +26,18 @@ test("decodes the response of a server, and encodes it with the same content", (
   const decoded = AutoConfigResponse.decode(response);
   expect(decoded.Config).toMatchObject({
     NodeName: "newnode",
-    ACL: { DefaultPolicy: "deny", Tokens: { Agent: "63c0354c-98cb-022c-4402-adde7e2386d1" } },
+    ACL: { DefaultPolicy: "deny", Tokens: { Agent: "c7792da7-4f23-5510-a284-67e688b8a8ca" } },
     Gossip: {
       Encryption: { Key: "MDEyMzQ1Njc4OWFiY2RlZg==", VerifyIncoming: true },
-      RetryJoinLAN: ["127.0.77.193:8301"],
+      RetryJoinLAN: ["127.0.77.104:8301"],
     },
     TLS: { VerifyOutgoing: true, VerifyServerHostname: false, MinVersion: "tls12" },
   });
   expect(decoded.CARoots).toMatchObject({
-    Roots: [{ SerialNumber: 10, NotBefore: 1795445153, Active: true, PrivateKeyBits: 256 }],
-    QueryMeta: { Index: 12 },
+    Roots: [{ SerialNumber: 12, NotBefore: 1799404151, Active: true, PrivateKeyBits: 256 }],
+    QueryMeta: { Index: 14 },
   });
-  expect(decoded.Certificate).toMatchObject({ Agent: "newnode", ValidAfter: 1795445100 });
+  expect(decoded.Certificate).toMatchObject({ Agent: "newnode", ValidAfter: 1799404094 });
   expect(decoded.ExtraCACertificates).toHaveLength(1);
   expect(AutoConfigResponse.decode(AutoConfigResponse.encode(decoded))).toEqual(decoded);
 });

@@ -1,10 +1,10 @@
 // Decodes and encodes all recorded calls of Consul, and converts them to the types of `Methods` and
 // back.
 import { readFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
 import type { ServerWithMeta } from "../model/index.ts";
 import { MsgpackReader, MsgpackWriter, readAny } from "../encoding/msgpack/index.ts";
-import { errorOfText } from "./call-failure.ts";
 import { DERIVED_METHODS } from "./methods/derived.ts";
 import { decodeReply, wireNameOf, type Encoding } from "./methods/method.ts";
 import { decodeCall, serverCodecOf } from "./methods/server-codecs.ts";
@@ -26,9 +26,9 @@ test("finds all recordings", () => {
   const requests = CALLS.length;
   const methods = new Set(CALLS.map(methodOf)).size;
   expect({ requests, methods, supported: SUPPORTED.length }).toEqual({
-    requests: 151,
-    methods: 110,
-    supported: 142,
+    requests: 147,
+    methods: 106,
+    supported: 143,
   });
 });
 
@@ -41,18 +41,58 @@ test.each(CALLS)(
   },
 );
 
-/** Consul replaces missing weights by the default ones. */
-const NO_WEIGHTS = /a757656967687473c0/g;
-const DEFAULT_WEIGHTS = "a75765696768747382a750617373696e6701a75761726e696e6701";
-
 /** Whether the arguments are one raw, whose content the recording does not decode. */
 const isRaw = ({ request }: RecordedCall): boolean => "$hex" in (request.decoded as object);
+
+/** Decodes a body. That of a call about config entries can be one raw with msgpack values in it. */
+function contentOf(call: RecordedCall, body: Uint8Array): unknown {
+  const decoded = decodeToJson(body) as { readonly $hex?: string };
+  if (!methodOf(call).startsWith("ConfigEntry.") || decoded.$hex === undefined) {
+    return readAny(new MsgpackReader(body));
+  }
+  const bytes = Buffer.from(decoded.$hex, "hex");
+  const reader = new MsgpackReader(bytes);
+  const values: unknown[] = [];
+  while (reader.offset < bytes.length) values.push(readAny(reader));
+  return values;
+}
+
+const isContainer = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !(value instanceof Uint8Array);
+const isEmpty = (value: unknown): boolean =>
+  isContainer(value) ? Object.values(value).every(isEmpty) : !value;
+
+/**
+ * Returns the paths at which our encoding differs from Consul's, in a value or in its type. We may
+ * omit an empty field, because Consul reads that as the same value.
+ */
+function differences(consul: unknown, own: unknown, path = ""): string[] {
+  if (own === undefined && isEmpty(consul)) return [];
+  if (!isContainer(consul) || !isContainer(own) || Array.isArray(consul) !== Array.isArray(own)) {
+    if (isDeepStrictEqual(consul, own)) return [];
+    return [consul === undefined && isEmpty(own) ? `${path} is added` : `${path} differs`];
+  }
+  const keys = new Set([...Object.keys(consul), ...Object.keys(own)]);
+  return [...keys].flatMap((key) => differences(consul[key], own[key], `${path}.${key}`));
+}
+
+/** The empty fields that we add. Consul 1.16 ignores them, and earlier versions had them. */
+const ADDED =
+  /\.(DefaultAddr|DefaultPort|Legacy|Rules|Syntax|Type|NodeMetaFilters|Source) is added$/;
+/** The values that decoding fills in, as Consul's servers do. */
+const FILLED_IN = new Map([
+  ["Catalog-Register-svc-chk", [".Service.Weights differs"]],
+  ["ConfigEntry-Delete", [".1.Entry.Kind differs"]],
+]);
+
+const changesOf = (call: RecordedCall, consul: Uint8Array, own: Uint8Array): string[] =>
+  differences(contentOf(call, consul), contentOf(call, own)).filter((one) => !ADDED.test(one));
 
 test.each(SUPPORTED)("$name: decodes and encodes the arguments", (call) => {
   const { args } = serverCodecOf(methodOf(call));
   const written = args.encode(args.decode(call.request.body));
   if (call.isComplete) {
-    expect(hex(written)).toBe(hex(call.request.body).replace(NO_WEIGHTS, DEFAULT_WEIGHTS));
+    expect(changesOf(call, call.request.body, written)).toEqual(FILLED_IN.get(call.name) ?? []);
   } else if (isRaw(call)) {
     expect(args.decode(written)).toEqual(args.decode(call.request.body));
   } else {
@@ -60,33 +100,22 @@ test.each(SUPPORTED)("$name: decodes and encodes the arguments", (call) => {
   }
 });
 
-/**
- * These replies are one raw with msgpack in it. They have the fields of Consul 1.16 too, which must
- * be empty.
- */
-const EXTENDED = new Set(["ConfigEntry.List", "ConfigEntry.ResolveServiceConfig"]);
-
-/** Returns the values of a reply that are not empty. */
-function valuesOf(call: RecordedCall, body: Uint8Array): unknown {
-  const decoded = decodeToJson(body);
-  if (!EXTENDED.has(methodOf(call))) return normalize(decoded);
-  const bytes = Buffer.from((decoded as { readonly $hex: string }).$hex, "hex");
-  const reader = new MsgpackReader(bytes);
-  const values: unknown[] = [];
-  while (reader.offset < bytes.length) values.push(toJson(readAny(reader)));
-  return normalize(values);
-}
-
 test.each(SUCCESSFUL)("$name: decodes and encodes the reply", (call) => {
   const { reply } = serverCodecOf(methodOf(call));
   const { body } = call.response;
-  const written = reply.encode(reply.decode(body));
-  if (EXTENDED.has(methodOf(call))) expect(valuesOf(call, written)).toEqual(valuesOf(call, body));
-  else expect(hex(written)).toBe(hex(body));
+  expect(changesOf(call, body, reply.encode(reply.decode(body)))).toEqual([]);
 });
 
-/** `Operator.Servers` combines both of these methods. */
-const COMBINED = new Set(["Operator.RaftGetConfiguration", "Operator.ServerHealth"]);
+/** Returns the values of a body that are not empty. */
+const valuesOf = (call: RecordedCall, body: Uint8Array): unknown =>
+  normalize(toJson(contentOf(call, body)));
+
+/** `Operator.Servers` combines these methods. */
+const COMBINED = new Set([
+  "Operator.RaftGetConfiguration",
+  "Operator.ServerHealth",
+  "Operator.AutopilotState",
+]);
 const CONVERTED = SUCCESSFUL.filter(
   (call) => !COMBINED.has(methodOf(call)) && (call.isComplete || !isRaw(call)),
 );
@@ -95,16 +124,18 @@ test.each(CONVERTED)(
   "$name: keeps all values when converted to our types and back",
   async (call) => {
     const { method, args, replied } = await handle(call);
-    expect(valuesOf(call, replied)).toEqual(valuesOf(call, call.response.body));
+    const expected = valuesOf(call, call.response.body);
+    // An event is no query, so its reply doesn't report the server's contact with the leader.
+    const isEvent = methodOf(call) === "Internal.EventFire";
+    expect(valuesOf(call, replied)).toEqual(
+      isEvent ? { ...(expected as object), LastContact: undefined } : expected,
+    );
     const definition = definitionOf(method);
     expect(wireNameOf(method, definition, args)).toBe(methodOf(call));
-    // Consul skips this field. A Rollcall server then omits the zero values in its reply.
-    const added = methodOf(call) === "Health.ServiceNodes" ? { Status: "any" } : {};
-    const unused = UNUSED_FIELDS.get(methodOf(call));
-    const request = { ...(call.request.decoded as object), ...unused, ...added };
-    expect(
-      normalize(decodeToJson(definition.args.codec.encode(definition.args.toWire(args, "dc1")))),
-    ).toEqual(normalize(request));
+    const own = definition.args.codec.encode(definition.args.toWire(args, "dc1"));
+    const changed = CHANGED_ARGUMENTS.get(methodOf(call));
+    const request = toJson(contentOf(call, call.request.body)) as object;
+    expect(valuesOf(call, own)).toEqual(normalize(changed?.(request as never) ?? request));
   },
 );
 
@@ -112,8 +143,35 @@ const definitionOf = (method: RemoteMethodName): Encoding<unknown, unknown> =>
   METHODS[method] as Encoding<unknown, unknown>;
 const SIGNAL = new AbortController().signal;
 
-/** Explain does not depend on the agent that calls it. */
-const UNUSED_FIELDS = new Map([["PreparedQuery.Explain", { Agent: null }]]);
+const inDefaultNamespace = ({ Match, ...rest }: { Match: { Entries: object[] } }) => ({
+  ...rest,
+  Match: { ...Match, Entries: Match.Entries.map((one) => ({ ...one, Namespace: "default" })) },
+});
+
+/** Converts Consul's arguments of a method to those that we send for the same call. */
+const CHANGED_ARGUMENTS = new Map<string, (args: never) => object>([
+  // Explain does not depend on the agent that calls it.
+  ["PreparedQuery.Explain", (args: object) => ({ ...args, Agent: null })],
+  // Consul skips this field. A Rollcall server then omits the zero values in its reply.
+  ["Health.ServiceNodes", (args: object) => ({ ...args, Status: "any" })],
+  // Consul's servers treat an empty namespace as the default one.
+  ["Intention.Match", inDefaultNamespace],
+  [
+    "Intention.Check",
+    (args: { Check: object }) => ({
+      ...args,
+      Check: { ...args.Check, SourceNS: "default", DestinationNS: "default" },
+    }),
+  ],
+  // Consul's agents omit the operation, and don't repeat the kind in the entry.
+  [
+    "ConfigEntry.Delete",
+    ([Kind, args]: [string, { Entry: object }]) => [
+      Kind,
+      { ...args, Op: "delete", Entry: { ...args.Entry, Kind } },
+    ],
+  ],
+]);
 
 interface HandledCall {
   readonly method: RemoteMethodName;
@@ -148,40 +206,40 @@ const recorded = (method: string): RecordedCall => {
   if (call === undefined) throw new Error(`not recorded: ${method}`);
   return call;
 };
-/** The state of the servers, from the recorded replies of both methods. */
+/** The state of the servers, from the recorded replies of the combined methods. */
 const states = (): Promise<readonly ServerWithMeta[]> | undefined =>
   METHODS["Operator.Servers"].fallback?.(
     async (name, encoding, args) => {
-      if (name === "Operator.AutopilotState") throw errorOfText(`rpc: can't find method ${name}`);
       const { request, response } = recorded(name);
       const wire = encoding.args.toWire(args, "dc1");
-      expect(hex(encoding.args.codec.encode(wire))).toBe(hex(request.body));
+      const own = decodeToJson(encoding.args.codec.encode(wire));
+      expect(normalize(own)).toEqual(normalize({ ...(request.decoded as object), Token: "" }));
       return decodeReply(encoding, bodyOf(response), args);
     },
     { Datacenter: "" },
     { datacenter: "dc1", callGrpc: () => expect.unreachable() },
   );
 
-test("calls both of Consul's methods for the state of the servers", async () => {
+test("calls Consul's methods for the state of the servers", async () => {
   const [follower, leader] = (await states()) ?? [];
   expect(follower).toEqual({
     ID: "00000002-1111-2222-3333-444444444442",
     Name: "srv-2",
     Address: "127.0.77.102:8300",
     SerfStatus: "alive",
-    Version: "1.8.7",
+    Version: "1.16.4",
     Leader: false,
     Voter: true,
     RaftProtocol: "3",
-    LastContactMs: 53.932945,
+    LastContactMs: 8.135117,
     LastTerm: 2,
-    LastIndex: 27,
+    LastIndex: 72,
     Healthy: true,
     Condition: "",
     Reason: "",
     ReadReplica: false,
-    StableSinceMs: expect.closeTo(1_795_438_205_529.11, 1),
-    Meta: {},
+    StableSinceMs: expect.closeTo(1_799_404_125_551.61, 1),
+    Meta: { "consul-network-segment": "", "consul-version": "1.16.4" },
   });
   expect(leader).toMatchObject({ Name: "srv-1", Leader: true, LastContactMs: 0 });
 });
@@ -194,17 +252,21 @@ test.each([...COMBINED])("replies to %s from the state of the servers", async (m
   const write = await decodeCall(serverCodecOf(method), bodyOf(request))(server, SIGNAL);
   const writer = new MsgpackWriter();
   write(writer);
-  const { Servers, ...rest } = decodeToJson(writer.finish()) as { readonly Servers: object[] };
-  const expected = response.decoded as { readonly Servers: { readonly ID: string }[] };
-  expect({ ...rest, Servers: [] }).toEqual({ ...expected, Servers: [] });
-  // The order may differ, later versions have more fields, and times are in UTC and have
-  // milliseconds.
-  for (const server of expected.Servers) {
-    const StableSince = "StableSince" in server ? { StableSince: expect.anything() } : {};
-    const known = expect.objectContaining({ ...server, ...StableSince }) as unknown;
-    expect(Servers).toContainEqual(known);
-  }
+  type Reply = { readonly Servers: Readonly<Record<string, object>>; readonly Voters?: string[] };
+  const { Servers, ...rest } = decodeToJson(writer.finish()) as Reply;
+  const { Servers: expected, ...others } = response.decoded as Reply;
+  expect(normalize({ ...rest, Voters: rest.Voters?.toSorted() })).toEqual(normalize(others));
+  // The order may differ, and our times have only milliseconds.
+  const comparable = (servers: Reply["Servers"]) =>
+    new Set(
+      Object.values(servers).map((server) =>
+        normalize(JSON.parse(JSON.stringify(server, withoutTime))),
+      ),
+    );
+  expect(comparable(Servers)).toEqual(comparable(expected));
 });
+
+const withoutTime = (name: string, value: unknown): unknown => name === "StableSince" || value;
 
 /**
  * Removes zero values, fields that Consul does not have, and a query source that is not used for
@@ -242,4 +304,3 @@ const isZero = (field: unknown): boolean =>
   (typeof field === "object" && Object.keys(field).length === 0);
 
 const bodyOf = ({ body }: { readonly body: Uint8Array }): MsgpackReader => new MsgpackReader(body);
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");

@@ -334,7 +334,7 @@ export const ACL = {
     failsFast: true,
     isVital: true,
     args: POLICY_IDS,
-    reply: listAnswer("Policies", AclPolicy, { index: 0 }),
+    reply: listAnswer("Policies", AclPolicy, { index: 1 }),
   }),
   /** Creates a policy if `ID` is empty. */
   "ACL.PolicySet": method<WriteArgs & { readonly Policy: AclPolicy }, AclPolicy>({
@@ -371,7 +371,7 @@ export const ACL = {
     failsFast: true,
     isVital: true,
     args: ROLE_IDS,
-    reply: listAnswer("Roles", AclRole, { index: 0 }),
+    reply: listAnswer("Roles", AclRole, { index: 1 }),
   }),
   /** Creates a role if `ID` is empty. */
   "ACL.RoleSet": method<WriteArgs & { readonly Role: AclRole }, AclRole>({

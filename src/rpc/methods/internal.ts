@@ -103,7 +103,7 @@ const SERVICE_DUMP_QUERY = {
 };
 
 /** Metadata of replies that do not come from a query. */
-const NO_META = fromMeta({ Index: 0, KnownLeader: true, LastContactMs: 0 });
+const NO_META = fromMeta({ Index: 1, KnownLeader: true, LastContactMs: 0 });
 
 const KEYRING_OPERATIONS: readonly string[] = ["list", "install", "use", "remove"];
 const KEYRING_RESPONSES = {

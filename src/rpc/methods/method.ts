@@ -276,8 +276,8 @@ export function answer<F extends Fields, V extends object, A>(
   convert: {
     toWire(value: V, wireArgs: never): Values<F>;
     fromWire(wire: Values<F>, args: A): V;
-    /** Makes the reply always report the index 0, for results that cannot be watched. */
-    readonly index?: 0;
+    /** Makes the reply always report the index 1, as Consul does if a result cannot be watched. */
+    readonly index?: 1;
     /** Keeps an index of 0, which decoding otherwise replaces by 1. */
     readonly keepsZeroIndex?: true;
   },
@@ -298,13 +298,13 @@ export function answer<F extends Fields, V extends object, A>(
 }
 
 /**
- * Returns the codec of a query's reply whose result is one list. Pass `index: 0` for a result that
+ * Returns the codec of a query's reply whose result is one list. Pass `index: 1` for a result that
  * cannot be watched.
  */
 export function listAnswer<N extends string, T extends TSchema>(
   name: N,
   items: T,
-  options: { readonly index?: 0 } = {},
+  options: { readonly index?: 1 } = {},
 ): ReplyCodec<Answer<{ readonly [K in N]: readonly Static<T>[] }>> {
   type Value = { readonly [K in N]: readonly Static<T>[] };
   return answer(

@@ -87,7 +87,7 @@ const RESULT = answer(
     ...PEER_QUERY,
   },
   {
-    index: 0,
+    index: 1,
     toWire: (value: PreparedQueryResult) => ({ PeerName: "", ...value }),
     fromWire: ({ Service, Nodes, DNS, Datacenter, Failovers, PeerName }) => {
       return { Service, Nodes: Nodes ?? [], DNS, Datacenter, Failovers, ...toPeer(PeerName) };
@@ -189,7 +189,7 @@ export const PREPARED_QUERY = {
     }),
     reply: answer(
       { Query: PreparedQuery },
-      { index: 0, toWire: ({ Query }) => ({ Query }), fromWire: ({ Query }) => ({ Query }) },
+      { index: 1, toWire: ({ Query }) => ({ Query }), fromWire: ({ Query }) => ({ Query }) },
     ),
   }),
 };

@@ -394,11 +394,4 @@ export const TLS: Rows = {
       ),
     ],
   },
-  "key-files": {
-    subject: "Private key files created by the `tls` commands",
-    consul: "All users on the machine can read the files",
-    rollcall: "Only the owner can read the files",
-    reason: "A private key is a secret",
-    noDetector: "It only affects newly created files",
-  },
 };

@@ -144,6 +144,13 @@ export const HTTP_API: Rows = {
     reason: "The process that held the lock may still be running",
     noDetector: BY_REQUESTS,
   },
+  "remote-sessions": {
+    subject: "An app asks a client agent to create a session in another datacenter",
+    consul: "The agent rejects the request, because only a server's HTTP API accepts it",
+    rollcall: "The agent forwards the request",
+    reason: "The session is the same, whichever agent receives the request",
+    noDetector: BY_REQUESTS,
+  },
   "blocked-keys": {
     subject: "`http_config.block_endpoints` with a key, such as `/v1/kv/secret`",
     consul: "The agent blocks reads of this key",

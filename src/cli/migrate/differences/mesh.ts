@@ -180,9 +180,9 @@ export const SERVICE_MESH = {
     noDetector: "A Consul leader has already stored the default",
   },
   "certificate-requests": {
-    subject: "A certificate request contains a server's name or has no URI",
-    consul: "A request with a server's name is signed. A request without a URI crashes the server",
-    rollcall: "The servers reject both requests",
+    subject: "A certificate request contains a server's name",
+    consul: "The servers sign it",
+    rollcall: "The servers reject it",
     reason: "A service must not be able to impersonate a server",
     noDetector: BY_REQUESTS,
   },

@@ -47,7 +47,6 @@ const FILLED_TABLES = [
   "autopilot",
   "indexes",
   "configEntries",
-  "intentions",
 ];
 
 // Only the last mixture runs by default. In it, each program also follows a Rollcall leader.

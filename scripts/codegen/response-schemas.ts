@@ -77,7 +77,7 @@ function configEntryRows(endpoint: string): readonly Row[] {
   const { Kind, Name, ModifyIndex } = model.CONFIG_ENTRIES["service-defaults"].properties;
   const common = model.struct("ConfigEntry", { Kind, Name, ModifyIndex }) as FieldSchema;
   return [
-    { endpoint, code: codeOf(common) },
+    { endpoint, code: codeOf(common), json: model.map(model.any()) as FieldSchema },
     { endpoint: "GET /v1/config/:kind", code: codeOf(model.list(common) as FieldSchema) },
     ...EDITED_KINDS.map((kind) => ({
       endpoint: `GET /v1/config/${kind}/:name`,
@@ -88,7 +88,7 @@ function configEntryRows(endpoint: string): readonly Row[] {
 }
 
 const clientTypeOf = (schema: FieldSchema): string =>
-  new RecordTypes().typeOf(schema, "response").replace(/\b[A-Z]/, "client.$&");
+  new RecordTypes().typeOf(schema, "response").replace(/\b(?!Readonly<|Record<)[A-Z]/, "client.$&");
 
 function schemasOf({ responses }: Operation): readonly FieldSchema[] {
   const { schema, alternatives, contentType = "application/json" } = responses[200] ?? {};

@@ -189,6 +189,7 @@ export interface SelectedJson {
   "PUT /v1/txn": client.TxnResponse;
   "GET /v1/acl/token/:accessor": client.ACLToken;
   "GET /v1/acl/token/:accessor?expanded=true": client.ACLTokenExpanded;
+  "GET /v1/config/:kindAndName": Readonly<Record<string, unknown>> | null;
   "GET /v1/config/exported-services/:name": client.ExportedServicesConfigEntry;
   "GET /v1/config/ingress-gateway/:name": client.IngressGatewayConfigEntry;
   "GET /v1/config/service-defaults/:name": client.ServiceConfigEntry;

@@ -156,7 +156,7 @@ async function readFaults(request: HealthRequest): Promise<MemberFaults> {
   );
 }
 
-/** Returns a client that has the request's signal, and accepts only a Rollcall agent's responses. */
+/** Returns a client with the request's signal, which accepts only a Rollcall agent's responses. */
 const apiOf = ({ api, signal }: HealthRequest): Api =>
   new Api(async (request) => {
     const response = await api.send({ ...request, signal });

@@ -124,8 +124,9 @@ async function readPrefix(
   const index = Number(response.index) || 1;
   if (response.isTooLarge) return { index, content: TOO_LARGE };
   if (response.isPartial) throw lacksPermission(needs);
-  if (response.status === 200)
+  if (response.status === 200) {
     return { index, content: { prefix, entries: parseResponse(response) ?? [] } };
+  }
 
   // An agent doesn't always report hidden keys, but it always refuses to read a single one.
   const single = { path: prefix, query: { stale } };

@@ -1,8 +1,11 @@
 /**
  * Loads the files in `testdata/releases/VERSION`: the snapshot of each release, and the data
- * directories in the previous release's format. Older directories are refused. The server of each
+ * directories in today's format. Older directories are refused. The server of each
  * directory was killed: the records `early` are in its Raft snapshot, and the records `late` only
  * in its log.
+ *
+ * These tests start the real program on a real disk. `test/sim/stored-data` compares the whole
+ * content of every kind of stored file.
  *
  * `RECORD=1` adds the files of the current and the previous release if they are missing. It never
  * replaces files.
@@ -82,7 +85,7 @@ async function expectStoredData(version: string): Promise<void> {
   ]);
 }
 
-/** The first release that wrote the same data format as the previous release. */
+/** The first release that wrote today's data format. It must never be raised. */
 const OLDEST_READABLE_VERSION = "1.2.0";
 const isSupported = (version: string): boolean => isAtLeast(version, OLDEST_READABLE_VERSION);
 
@@ -143,20 +146,6 @@ test.each(versions.filter((version) => !isSupported(version)))(
       expect(code).toBe(1);
       await runOrThrow(["diff", "-r", original, directory]);
     }
-  },
-);
-
-// The log still has the commands of 1.2.0, and the file `data-format` still names that version.
-test(
-  "a server starts on the data directory of 1.2.0 after the previous release has used it",
-  { tags: ["previous-release"] },
-  async () => {
-    const command = [await buildPreviousRelease()];
-    await using server = startServer({ command, dataDirectory: await unpack("1.2.0") });
-    await expectStoredData("1.2.0");
-    await server.kill("SIGKILL");
-    server.start({ command: [ROLLCALL] });
-    await expectStoredData("1.2.0");
   },
 );
 

@@ -2,6 +2,7 @@
  * A golden file: the files that a release has stored, and a transcript of what the same release did
  * when it was started on them again. It needs no other file, and never changes.
  */
+// oxlint-disable-next-line no-restricted-imports -- golden files are in the repository
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -30,7 +31,7 @@ export type Step =
       status: number;
       body: unknown;
     }>
-  /** Runs a command to its end. Without `stdout`, only its exit code counts. */
+  /** Runs a command to its end. Its output must contain `stdout`. */
   | Readonly<{ kind: "command"; args: readonly string[]; code: number; stdout?: string }>
   /** Saves and decodes a snapshot, which must have at least these records. */
   | Readonly<{ kind: "state"; host: string; token: string; records: readonly StateRecord[] }>
@@ -69,4 +70,5 @@ export const parseStateRecords = (lines: string): StateRecord[] =>
   lines
     .trim()
     .split("\n")
-    .map((line) => JSON.parse(line) as StateRecord);
+    .map((line) => JSON.parse(line) as StateRecord)
+    .filter(({ Type }) => Type !== "SnapshotHeader");

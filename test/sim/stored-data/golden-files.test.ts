@@ -1,22 +1,61 @@
+/**
+ * Opens every golden file with today's code.
+ *
+ * @module-tag ci
+ */
+import { matchesGlob } from "node:path";
 import { expect, test } from "vitest";
+import { DISK_WRITERS } from "./disk-writers.ts";
 import { listGoldenFiles, readGoldenFile } from "./golden-file.ts";
 import { Replay } from "./replay.ts";
 
 /**
- * The only warnings that are allowed. They concern agents that don't run, and settings. None of
- * them may concern a stored file.
+ * The only warnings that are allowed. They concern settings, agents that don't run yet, and
+ * requests that must fail. None of them may concern a stored file.
  */
 const UNRELATED_WARNINGS: readonly RegExp[] = [
-  /connection refused/,
-  /Failed to re-join any previously known node/,
-  /agent\.http: Request error/,
+  /bootstrap = true|BootstrapExpect is set to 1/,
   /DNS responses will contain no services/,
+  /connection refused|No known Consul servers|Failed to re-join any previously known node/,
+  /heartbeat timeout reached/,
+  /Server 'old' runs Consul [\d.]+, but this version of Rollcall needs/,
+  /Answering from the agent cache/,
+  // A server refuses the certificates of its own CA until it has applied its log.
+  /TLS handshake failed on the RPC port|before its first reply|RPC failed to server: .*EOF/,
+  /agent\.http: Request error/,
+  // The simulated process has this ID, and its apps end at once.
+  /as PID 1|the app ended as soon as it started/,
 ];
 
+/** The warning that shows that a golden file was understood. */
+const REQUIRED_WARNINGS: Readonly<Record<string, RegExp>> = {
+  "3.0.0/damaged-server": /this server is damaged.*the log is corrupt from entry \d+ on/,
+  "3.0.0/apps": /failed: the app exited with status 1\. Going back/,
+};
+
+const isOfKind = (path: string, pattern: string): boolean => matchesGlob(path, `**/${pattern}`);
+
 test.each(listGoldenFiles())("the files of %s open whole, and without a warning", async (name) => {
-  await using replay = new Replay(readGoldenFile(name));
+  const golden = readGoldenFile(name);
+  await using replay = new Replay(golden);
   await replay.run();
 
-  const isRelated = (line: string) => !UNRELATED_WARNINGS.some((pattern) => pattern.test(line));
-  expect(replay.warnings.filter(isRelated)).toEqual([]);
+  const required = REQUIRED_WARNINGS[name];
+  const allowed = [...UNRELATED_WARNINGS, ...(required === undefined ? [] : [required])];
+  const warnings = replay.warnings.filter((line) => !allowed.some((one) => one.test(line)));
+  expect(warnings, "warnings").toEqual([]);
+  if (required !== undefined) expect(replay.warnings.join("\n")).toMatch(required);
+
+  // A file that is no longer found under its name would be ignored silently.
+  const read = Object.keys(golden.files).filter((path) => replay.readPaths.has(path));
+  const unread = DISK_WRITERS.filter((writer) => writer.golden === name)
+    .flatMap(({ patterns }) => patterns)
+    .filter((pattern) => !read.some((path) => isOfKind(path, pattern)));
+  expect(unread, "kinds of files that this golden file lacks, or that were not read").toEqual([]);
+
+  const patterns = DISK_WRITERS.flatMap((writer) => writer.patterns);
+  const unknown = replay.paths.filter(
+    (path) => !(path in golden.files) && !patterns.some((pattern) => isOfKind(path, pattern)),
+  );
+  expect(unknown, "new files that disk-writers.ts doesn't name").toEqual([]);
 });

@@ -5,8 +5,7 @@
 import { dirname, join, relative } from "node:path";
 import { expect } from "vitest";
 import { simWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
-import type { Child, ChildEnd, ChildRequest } from "../../../src/cli/index.ts";
-import { runCli } from "../../../src/cli/index.ts";
+import { runCli, type Child, type ChildEnd, type ChildRequest } from "../../../src/cli/index.ts";
 import { createTestHost } from "../../../src/cli/testkit.ts";
 import { readStream } from "../../../src/http/testkit.ts";
 import type { SimPlatform } from "../../../src/platform/sim/index.ts";
@@ -115,7 +114,7 @@ export class Replay implements AsyncDisposable {
     const exitCode = await this.#world.clock.until(ended);
     const description = `rollcall ${args.join(" ")}\n${output.stderr}`;
     expect(exitCode, description).toBe(code);
-    if (stdout !== undefined) expect(output.stdout, description).toBe(stdout);
+    if (stdout !== undefined) expect(output.stdout, description).toContain(stdout);
     return output.stdout;
   }
 
@@ -141,7 +140,7 @@ export class Replay implements AsyncDisposable {
     const { signal } = new AbortController();
     for (const end = clock.now() + PATIENCE_MS; clock.now() < end; await clock.run(POLL_MS)) {
       const calling = network.connect({ host: "127.0.0.1", port }, { signal }).then(readStream);
-      const reply = String(await clock.until(calling.catch(() => "")));
+      const reply = await clock.until(calling.catch(() => ""));
       if (reply !== "") reached.add(reply);
       if (reached.size === reaches.length) break;
     }
@@ -167,12 +166,17 @@ export class Replay implements AsyncDisposable {
   }
 }
 
-/** Imitates `printenv`. Any other app runs until it gets a signal. */
+/** Imitates `printenv` and `echo`. Any other app runs until it gets a signal. */
 function startApp({ argv: [program, ...names], env }: ChildRequest, print: (text: string) => void) {
-  const { promise: ended, resolve } = Promise.withResolvers<ChildEnd>();
+  let resolve: (end: ChildEnd) => void = () => {};
+  const ended = new Promise<ChildEnd>((onEnd) => (resolve = onEnd));
   if (program === "printenv") {
     for (const name of names) if (name in env) print(`${env[name]}\n`);
     resolve({ kind: "exit", code: names.every((name) => name in env) ? 0 : 1 });
+  }
+  if (program === "echo") {
+    print(`${names.join(" ")}\n`);
+    resolve({ kind: "exit", code: 0 });
   }
   const kill = (signal: string): void => resolve({ kind: "signal", signal });
   return { pid: 2, ended, kill, write() {}, endInput() {}, unref() {} } satisfies Child;

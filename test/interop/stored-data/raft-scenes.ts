@@ -1,0 +1,132 @@
+/** The files of Raft that only exist in a cluster of several servers, or after rare events. */
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "../harness/index.ts";
+import { HOSTS, type Recording } from "./recording.ts";
+
+const [FIRST, SECOND] = HOSTS;
+const SETTINGS =
+  '-hcl=performance { raft_multiplier = 2 } autopilot { server_stabilization_time = "1s" }';
+
+/** Starts two voters, of which the first one leads, and writes some keys. */
+async function startPair(recording: Recording) {
+  const first = recording.startAgent("s1", FIRST, "-server", "-bootstrap", SETTINGS);
+  // oxlint-disable-next-line clusters/use-the-starter -- a transcript needs the whole command line
+  const second = recording.startAgent("s2", SECOND, "-server", `-retry-join=${FIRST}`, SETTINGS);
+  await recording.waitFor<{ Servers: { Voter: boolean }[] }>(
+    FIRST,
+    "GET operator/raft/configuration",
+    ({ Servers }) => Servers.filter(({ Voter }) => Voter).length === 2,
+  );
+  for (const key of ["a", "b", "c"]) {
+    await recording.send(FIRST, `PUT kv/${key}`, `value of ${key}`);
+  }
+  await recording.waitFor(SECOND, "GET kv/c?stale");
+  return { first, second };
+}
+
+/** A follower starts while its leader is down, and finds it again without `retry_join`. */
+export async function recordFollower(recording: Recording): Promise<void> {
+  const { first, second } = await startPair(recording);
+  // An election is a kind of change in the history.
+  for (const [from, to] of [
+    [FIRST, SECOND],
+    [SECOND, FIRST],
+  ] as const) {
+    await recording.waitFor(from, "POST operator/raft/transfer-leader");
+    await recording.waitFor(to, "GET status/leader", (leader) => leader === `${to}:8300`);
+    await recording.waitFor(to, "PUT kv/elected");
+    await sleep(2000);
+  }
+  await first.kill("SIGKILL");
+  await second.kill("SIGTERM");
+
+  await recording.freeze();
+  const until = new Date().toISOString();
+  await recording.command(["recover", recording.path("s2")]);
+  recording.startAgent("s2", SECOND, "-server", SETTINGS);
+  // Only `last-contact.json` tells that the keys are committed.
+  await recording.request(SECOND, "GET kv/?recurse&stale");
+  await recording.request(SECOND, `GET history?stale&until=${until}`);
+  recording.startAgent("s1", FIRST, "-server", SETTINGS);
+  await recording.request(SECOND, "GET kv/?recurse&consistent");
+  await recording.request<unknown[]>(SECOND, "GET catalog/nodes", {
+    omit: ["ModifyIndex", "Meta", "TaggedAddresses"],
+  });
+}
+
+/**
+ * A follower has lost the end of its log, and was killed before its repair. It must remember that,
+ * and may vote only because it knows that there were two voters.
+ */
+export async function recordDamagedServer(recording: Recording): Promise<void> {
+  const { first, second } = await startPair(recording);
+  await sleep(2000);
+  await Promise.all([first.kill("SIGKILL"), second.kill("SIGKILL")]);
+  const directory = recording.path("s2", "raft", "wal");
+  for (const name of readdirSync(directory).filter((one) => one.endsWith(".wal"))) {
+    const content = readFileSync(join(directory, name), "latin1");
+    writeFileSync(join(directory, name), content.replace("value of a", "value of A"), "latin1");
+  }
+  recording.startAgent("s2", SECOND, "-server", SETTINGS);
+  const read = async () => readdirSync(recording.path("s2", "raft"));
+  await eventually("the damage mark", read, (names) => names.includes("damage.json"));
+  await recording.waitFor(SECOND, "GET agent/self");
+  await sleep(2000);
+
+  await recording.freeze();
+  await recording.command(["recover", recording.path("s1"), recording.path("s2")], {
+    keep: /up to \d+ \(term \d+\)/,
+  });
+  recording.startAgent("s2", SECOND, "-server", SETTINGS);
+  await recording.request(SECOND, "GET kv/a?stale", { status: 500 });
+  recording.startAgent("s1", FIRST, "-server", SETTINGS);
+  await recording.request(FIRST, "GET kv/?recurse&consistent");
+  await recording.request(SECOND, "GET kv/?recurse&stale");
+}
+
+/**
+ * A log with rare commands: the bootstrap of the ACLs, the reaping of tombstones, and the expiry of
+ * many keys at once. A server whose storage is nearly full reaps tombstones without waiting for the
+ * usual 15 minutes.
+ */
+export async function recordRareCommands(recording: Recording): Promise<void> {
+  const flags = [
+    "-server",
+    "-bootstrap",
+    SETTINGS,
+    "-hcl=acl { enabled = true } raft_snapshot_threshold = 10000",
+  ];
+  const start = (...more: readonly string[]) =>
+    recording.startAgent("s1", FIRST, ...flags, ...more);
+  const nearlyFull = start("-hcl=limits { storage_max_bytes = 100000 }");
+  const bootstrap = await recording.waitFor<{ SecretID: string }>(FIRST, "PUT acl/bootstrap");
+  recording.token = bootstrap.SecretID;
+  await recording.send(FIRST, "PUT kv/kept");
+  for (let batch = 0; batch < 40; batch += 1) {
+    const keys = Array.from({ length: 60 }, (_, at) => `${batch}/${at}`);
+    const operations = keys.flatMap((Key) =>
+      ["set", "delete"].map((Verb) => ({ KV: { Verb, Key } })),
+    );
+    await sleep(100);
+    await recording.send(FIRST, "PUT txn", operations);
+  }
+  await nearlyFull.kill("SIGTERM");
+
+  // These keys expire while the server is down.
+  const server = start();
+  await recording.waitFor(FIRST, "GET kv/kept?consistent");
+  for (let at = 0; at < 520; at += 1) await recording.send(FIRST, `PUT kv/ttl/${at}?ttl=15s`);
+  await server.kill("SIGTERM");
+  await sleep(15_000);
+  start();
+  await recording.waitFor<string[]>(FIRST, "GET kv/?keys", ({ length }) => length === 1);
+  await sleep(1000);
+
+  await recording.freeze();
+  start();
+  await recording.request(FIRST, "GET kv/?recurse&consistent");
+  await recording.request(FIRST, "PUT acl/bootstrap", { status: 403 });
+  await recording.state(FIRST, ({ Type }) => Type !== "Tombstone" && Type !== "KVS");
+}

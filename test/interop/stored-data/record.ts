@@ -1,0 +1,44 @@
+/**
+ * Records golden files with a release's program, into test/sim/stored-data/golden/VERSION. It never
+ * replaces a file.
+ *
+ *     npx node test/interop/stored-data/record.ts PROGRAM VERSION SCENE...
+ */
+import { resolve } from "node:path";
+import { writeGoldenFile } from "../../sim/stored-data/golden-file.ts";
+import { deleteDirectories } from "../harness/directories.ts";
+import { Program } from "../harness/index.ts";
+import { recordApps } from "./apps-scene.ts";
+import { recordDamagedServer, recordFollower, recordRareCommands } from "./raft-scenes.ts";
+import { Recording } from "./recording.ts";
+import { recordAuthorities, recordClients, recordSecureDirectory } from "./secure-scenes.ts";
+import { recordServer } from "./server-scene.ts";
+
+const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> = {
+  server: recordServer,
+  follower: recordFollower,
+  "damaged-server": recordDamagedServer,
+  "rare-commands": recordRareCommands,
+  "secure-directory": recordSecureDirectory,
+  authorities: recordAuthorities,
+  clients: recordClients,
+  apps: recordApps,
+};
+
+const [program = "", version = "", ...names] = process.argv.slice(2);
+try {
+  if (names.length === 0) throw new Error(`name a scene: ${Object.keys(SCENES).join(", ")}`);
+  for (const name of names) {
+    const scene = SCENES[name];
+    if (scene === undefined) throw new Error(`there is no scene named ${name}`);
+    await using recording = new Recording(resolve(program));
+    await scene(recording);
+    writeGoldenFile(`${version}/${name}`, recording.goldenFile);
+    console.log(`Recorded ${version}/${name}`);
+  }
+} catch (error) {
+  for (const { output } of Program.all.slice(-3)) console.error(output.slice(-700));
+  throw error;
+} finally {
+  deleteDirectories();
+}

@@ -51,7 +51,7 @@ export interface Cluster {
   readonly enabledGates: readonly string[] | undefined;
 }
 
-/** The feature gates as Consul 2.1 lists them. Our route has no gates, and so lacks these fields. */
+/** The feature gates as Consul 2.1 lists them. Our route lacks these fields. */
 const GATE = { Name: text(), DesiredEnabled: bool(), EffectiveEnabled: bool() };
 const decodeGates = jsonDecoder(list(struct("FeatureGate", GATE)), { unknown: "ignore" });
 

@@ -27,7 +27,7 @@ const check = (Verb: string, CheckID: string, fields: object = {}) => ({
 });
 type Operation = ReturnType<typeof kv | typeof node | typeof service | typeof check>;
 
-/** `commits in Consul`: a Rollcall leader refuses the transaction, but must apply it as a follower. */
+/** `commits in Consul`: Rollcall refuses it as the leader, but must apply it as a follower. */
 type Outcome = "commits" | "fails" | "commits in Consul";
 
 // oxfmt-ignore

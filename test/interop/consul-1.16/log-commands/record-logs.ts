@@ -1,4 +1,4 @@
-/** Makes servers of Consul 1.16.4 write every item of `LOG_ITEMS` that they can, and records them. */
+/** Makes Consul 1.16.4 write every item of `LOG_ITEMS` that it can, and records its logs. */
 import { createSign, generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -103,7 +103,10 @@ export async function recordTransactions(): Promise<void> {
   };
   const ops = [
     ...["mistyped", "delete", "delete"].map(session),
-    ...[intention("create"), intention("update", "deny"), intention("upsert"), intention("delete")],
+    intention("create"),
+    intention("update", "deny"),
+    intention("upsert"),
+    intention("delete"),
     {},
   ];
   for (const [at, op] of ops.entries()) {

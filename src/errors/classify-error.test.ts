@@ -9,7 +9,6 @@ const PREFIXES = [
   FORWARDED.repeat(2),
   `${FORWARDED}raft apply failed: `,
   "failed to list: ",
-  "Bad request: ",
 ];
 const HINT = ". The anonymous token is used implicitly when a request does not specify a token.";
 

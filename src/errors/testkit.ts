@@ -68,11 +68,6 @@ export const ERROR_TEXTS: Readonly<Record<ErrorReason, readonly string[]>> = {
   "query-missing": ["Query not found"],
   "query-name-taken": ["name 'shop' aliases an existing query name"],
   "intention-missing": ["Intention not found", "Cannot delete non-existent intention: '1'"],
-  "intention-exists": ["duplicate intention found: ALLOW web => api"],
-  "intention-id-required": [
-    "Intention lookup failed: failed intention lookup: index error: UUID must be 36 characters",
-    "Invalid Intention operation 'upsert'",
-  ],
   "intention-name-required": ["cannot use legacy intention API to edit intentions"],
   "node-missing": ["Missing node registration"],
   "service-missing": ["Unknown service 'web'", "Unknown service ID 'web'"],

@@ -89,16 +89,23 @@ function contentOf(tables: Tables): unknown {
   };
 }
 
+const OWN_PEER = "peer.~:";
+
 describe("a snapshot from Consul", () => {
-  test("is restored and encoded to the same records", async () => {
+  test("is restored and encoded to the same records, with today's names of index rows", async () => {
     const store = await restored(stateBin);
     expect(store.lastIndex).toBe(51);
     const again = recordsIn(encoded(store));
     expect(again.header).toEqual(backup.header);
     const recorded = backup.records.map(({ type, value }) => ({ type, value: plain(value) }));
-    expect(again.records).toEqual(recorded);
-    // The bytes differ only in the order of map keys, which is random in Go.
-    expect(encoded(store)).toHaveLength(stateBin.length);
+    // The recording has no peer in the names of the catalog's index rows.
+    const renamed = again.records.map(({ type, value }) => {
+      const { Key } = value as { readonly Key?: string };
+      if (Key?.startsWith(OWN_PEER) !== true) return { type, value };
+      return { type, value: { ...(value as object), Key: Key.slice(OWN_PEER.length) } };
+    });
+    expect(renamed).toEqual(recorded);
+    expect(again.records).toContainEqual({ type: 16, value: { Key: "peer.~:nodes", Value: 46 } });
   });
 
   test.each([1, 7, 100, 5000])("can be decoded in slices of %i bytes", async (sliceBytes) => {

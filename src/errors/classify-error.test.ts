@@ -4,12 +4,7 @@ import { classifyError, UNKNOWN_EFFECT } from "./classify-error.ts";
 import { ERROR_TEXTS, MISLEADING_NAMES } from "./testkit.ts";
 
 const FORWARDED = "rpc error making call: ";
-const PREFIXES = [
-  "",
-  FORWARDED.repeat(2),
-  `${FORWARDED}raft apply failed: `,
-  "failed to list: ",
-];
+const PREFIXES = ["", FORWARDED.repeat(2), `${FORWARDED}raft apply failed: `, "failed to list: "];
 const HINT = ". The anonymous token is used implicitly when a request does not specify a token.";
 
 test.each(Object.entries(ERROR_TEXTS))("recognizes %s after any prefix", (reason, texts) => {

@@ -96,6 +96,11 @@ export class ClusterIdentity {
     return this.#own.id !== "" || servers.some(({ member }) => member.status === "alive");
   }
 
+  /** Returns the tags that a Raft peer had when this server last stored them. */
+  storedTagsOf(nodeId: string): Tags | undefined {
+    return this.#own.members.find(({ tags }) => tags["id"] === nodeId)?.tags;
+  }
+
   /**
    * Reads the file of a server.
    *

@@ -11,12 +11,12 @@ import type { JoiningMember } from "./pool-admission.ts";
 const REFUSED_MAX = 64;
 
 export class OldServerFilter {
-  /** The node IDs of the refused servers, with the latest one last. */
-  readonly #refused = new Set<string>();
+  /** The error text for each refused server by its node ID, with the latest one last. */
+  readonly #refusals = new Map<string, string>();
 
-  /** Whether the server with this node ID was reported as alive, with an old version. */
-  hasRefused(nodeId: string): boolean {
-    return this.#refused.has(nodeId);
+  /** Returns the error text if the server with this node ID was reported as alive and old. */
+  refusalOf(nodeId: string): string | undefined {
+    return this.#refusals.get(nodeId);
   }
 
   /**
@@ -36,14 +36,16 @@ export class OldServerFilter {
     const [first] = servers;
     if (first === undefined || servers.some(({ Version }) => isSupportedConsul(Version))) return;
 
-    for (const { NodeID } of servers) this.#remember(NodeID);
+    for (const { NodeID, name, Version } of servers) {
+      this.#remember(NodeID, oldServerText(name, Version));
+    }
     throw new RollcallError("gossip/refused", oldServerText(first.name, first.Version));
   }
 
-  #remember(nodeId: string): void {
-    this.#refused.delete(nodeId);
-    this.#refused.add(nodeId);
-    const [oldest = ""] = this.#refused;
-    if (this.#refused.size > REFUSED_MAX) this.#refused.delete(oldest);
+  #remember(nodeId: string, text: string): void {
+    this.#refusals.delete(nodeId);
+    this.#refusals.set(nodeId, text);
+    const [oldest = ""] = this.#refusals.keys();
+    if (this.#refusals.size > REFUSED_MAX) this.#refusals.delete(oldest);
   }
 }

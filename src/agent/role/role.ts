@@ -8,6 +8,7 @@ import type { RpcTls } from "../../rpc/index.ts";
 import { NEW_LEADER_EVENT, serfNameOfEvent } from "../../rpc/wire/index.ts";
 import type * as external from "../external/index.ts";
 import type * as server from "../../server/index.ts";
+import { versionOf } from "../../rpc/wire/index.ts";
 import type { Server, ServerRules, ServerPool } from "../../server/index.ts";
 import type { TlsFiles } from "../../tls/index.ts";
 import type { CallRecorder } from "../../rpc/top/index.ts";
@@ -108,7 +109,8 @@ export function serverPool(pools: Pools, config: RuntimeConfig): ServerPool {
     members: () => lan.members().map((member) => pools.toLanMember(member)),
     askJoinAddresses: (signal) => pools.askJoinAddresses(signal),
     withdrawBootstrap: () => pools.withdrawBootstrap(),
-    hasRefusedAsOld: (nodeId) => pools.identity.oldServers.hasRefused(nodeId),
+    refusalAsOldOf: (nodeId) => pools.identity.oldServers.refusalOf(nodeId),
+    storedVersionOf: (nodeId) => versionOf(pools.identity.cluster.storedTagsOf(nodeId) ?? {}),
     joinAddresses: () => serverGossipAddresses(lan.members()),
     primaryKey: () => lan.primaryKey && encodeBase64(lan.primaryKey),
     announceLeader: () => lan.fireEvent(NEW_LEADER_EVENT, new TextEncoder().encode(nodeName)),

@@ -2,15 +2,14 @@
  * Handles Raft peers that run a Consul before 1.16. A cluster of Rollcall 3.0.0 can have servers of
  * Consul 1.8, which stop at the first log command that they do not know.
  *
- * The LAN pool refuses such servers (`agent/pools/pool-admission.ts`), so a leader never adds one.
- * A peer that is in the Raft configuration already is old if it is not alive in the pool, and the
- * catalog has an old version for it. Gossip alone never makes a peer old, because any member can
- * forge it.
+ * The LAN pool refuses such servers (`agent/pools/old-server-filter.ts`), so a leader never adds
+ * one. For a peer that is in the Raft configuration already, gossip shows only that it is running,
+ * because any member can forge a version. The catalog and the data directory show that it is old.
  *
  * - A server that finds an old peer running within a minute of its start stops. A server that has run
  *   for longer does not, because the return of an old peer would then stop all servers at once.
- * - A leader writes nothing while it has an old peer. It transfers the leadership to an old voter
- *   that is running, and removes other old peers, which can join again after their upgrade.
+ * - A leader writes nothing while it has an old peer. It removes that peer, which can join again
+ *   after its upgrade. If the cluster's quorum needs a running old peer, the leader stops instead.
  */
 import { CONSUL_SERVICE, isSupportedConsul, oldServerText } from "../../model/index.ts";
 import { every, pause, type Clock, type Logger } from "../../platform/index.ts";
@@ -32,12 +31,13 @@ export interface OldServersOptions {
   readonly store: Pick<Store, "view">;
   readonly consensus: Consensus;
   readonly lookup: Pick<ServerLookup, "byId">;
-  readonly pool: Pick<ServerPool, "hasRefusedAsOld">;
+  readonly pool: Pick<ServerPool, "refusalAsOldOf" | "storedVersionOf">;
   /** Stops this server. */
   readonly onFailure: (message: string) => void;
 }
 
-interface OldPeer extends RaftMember {
+interface OldPeer {
+  readonly id: string;
   /** The error text, which has the peer's name and the way to upgrade it. */
   readonly problem: string;
 }
@@ -49,14 +49,12 @@ export class OldServers implements Disposable {
 
   constructor(options: OldServersOptions) {
     this.#options = options;
-    const { clock, consensus, pool, onFailure } = options;
+    const { clock, onFailure } = options;
     const endsAt = clock.now() + START_MS;
     this.#timer = every(clock, POLL_MS, () => {
-      // A server that is behind can have a configuration from before the peer's removal.
-      const peers = consensus.condition.kind === "current" ? this.#find() : [];
-      const running = peers.find(({ id }) => pool.hasRefusedAsOld(id));
-      if (running !== undefined || clock.now() >= endsAt) this.#timer[Symbol.dispose]();
-      if (running !== undefined) onFailure(running.problem);
+      const problem = this.#findRunning();
+      if (problem !== undefined || clock.now() >= endsAt) this.#timer[Symbol.dispose]();
+      if (problem !== undefined) onFailure(problem);
     });
   }
 
@@ -64,23 +62,24 @@ export class OldServers implements Disposable {
    * Resolves once this leader has no old peer, or has lost its leadership. Call it after the
    * committed entries are applied, and before the first write.
    *
-   * @throws {RollcallError} if Raft refuses the removal or the transfer
+   * @throws {RollcallError} if Raft refuses the removal; an `AbortError` if this server stops
    */
   async awaitNone(): Promise<void> {
     const { clock, logger, consensus } = this.#options;
     const { term } = consensus;
     const startedAt = clock.now();
-    for (const { problem } of this.#find()) {
+    for (const { problem } of this.#findInCatalog()) {
       logger.warn("This leader accepts no calls while a Raft peer is too old", { problem });
     }
 
     const { signal } = this.#stopping;
-    while (consensus.isLeader && consensus.term === term && !signal.aborted) {
-      const peers = this.#find();
+    while (consensus.isLeader && consensus.term === term) {
+      const peers = this.#findInCatalog();
       if (peers.length === 0) return;
       // Wait first, because the pool may be about to report that a peer was upgraded.
       if (clock.now() - startedAt >= SILENCE_MS) await this.#resolve(peers);
       await pause(clock, POLL_MS, signal);
+      signal.throwIfAborted();
     }
   }
 
@@ -91,35 +90,61 @@ export class OldServers implements Disposable {
 
   /** Takes one step toward a leader without old peers. */
   async #resolve(peers: readonly OldPeer[]): Promise<void> {
-    const { logger, consensus, pool } = this.#options;
-    const isSilent = ({ id }: OldPeer): boolean => consensus.lastResponseMs(id) >= SILENCE_MS;
+    const { logger, nodeId, consensus, pool, onFailure } = this.#options;
+    const isSilent = (id: string): boolean => consensus.lastResponseMs(id) >= SILENCE_MS;
     // A peer that responds, and that the pool has not met yet, may have been upgraded.
-    const certain = peers.filter((peer) => isSilent(peer) || pool.hasRefusedAsOld(peer.id));
-    // The removal of a running voter could cost the quorum.
-    const voter = certain.find((peer) => peer.isVoter && !isSilent(peer));
-    const [peer] = certain;
-    if (voter !== undefined) {
-      logger.error("Transferring the leadership to an old server", { problem: voter.problem });
-      await consensus.transferLeadership(voter.id);
-    } else if (peer !== undefined) {
+    const peer = peers.find(({ id }) => isSilent(id) || pool.refusalAsOldOf(id) !== undefined);
+    if (peer === undefined) return;
+
+    const voters = consensus.members.filter(({ id, isVoter }) => isVoter && id !== peer.id);
+    const usable = voters.filter(
+      ({ id }) => id === nodeId || (!isSilent(id) && pool.refusalAsOldOf(id) === undefined),
+    );
+    if (usable.length > voters.length / 2) {
       logger.warn("Removing an old server from the Raft peers", { problem: peer.problem });
       await consensus.change({ kind: "remove", id: peer.id });
+    } else {
+      onFailure(peer.problem);
+      this.#stopping.abort();
     }
   }
 
-  #find(): readonly OldPeer[] {
-    const { nodeId, store, consensus, lookup } = this.#options;
-    const absent = consensus.members.filter(
+  /** Returns the Raft peers that are not alive in the pool. */
+  #findAbsent(): readonly RaftMember[] {
+    const { nodeId, consensus, lookup } = this.#options;
+    return consensus.members.filter(
       ({ id }) => id !== nodeId && lookup.byId(id)?.status !== "alive",
     );
-    if (absent.length === 0) return [];
+  }
 
-    const view = store.view();
-    return view.instances(CONSUL_SERVICE).flatMap(({ Node, Service }) => {
-      const peer = absent.find(({ id }) => id === view.node(Node)?.ID);
-      const version = Service.Meta?.["version"];
-      if (peer === undefined || version === undefined || isSupportedConsul(version)) return [];
-      return [{ ...peer, problem: oldServerText(Node, version) }];
+  /**
+   * Returns the error text for a running old peer. A server cannot follow an old leader, so its
+   * catalog can be empty. A peer about which it has stored nothing then counts as old.
+   */
+  #findRunning(): string | undefined {
+    const { pool } = this.#options;
+    for (const { id } of this.#findAbsent()) {
+      const problem = pool.refusalAsOldOf(id);
+      if (problem === undefined) continue;
+      const known = [pool.storedVersionOf(id), this.#catalogEntryOf(id)?.version];
+      const versions = known.filter((version) => version !== undefined);
+      if (versions.length === 0 || !versions.every(isSupportedConsul)) return problem;
+    }
+    return undefined;
+  }
+
+  /** Returns the old peers, running or not. A leader's catalog is complete, so it decides. */
+  #findInCatalog(): readonly OldPeer[] {
+    return this.#findAbsent().flatMap(({ id }) => {
+      const { name = "", version } = this.#catalogEntryOf(id) ?? {};
+      if (version === undefined || isSupportedConsul(version)) return [];
+      return [{ id, problem: oldServerText(name, version) }];
     });
+  }
+
+  #catalogEntryOf(id: string): { name: string; version: string | undefined } | undefined {
+    const view = this.#options.store.view();
+    const entry = view.instances(CONSUL_SERVICE).find(({ Node }) => view.node(Node)?.ID === id);
+    return entry && { name: entry.Node, version: entry.Service.Meta?.["version"] };
   }
 }

@@ -19,8 +19,10 @@ export interface ServerPool {
   askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]>;
   /** Removes the tag `bootstrap`, because a leader does not add a second server with that tag. */
   withdrawBootstrap(): void;
-  /** Whether the pool has refused a live server with this node ID because of its version. */
-  hasRefusedAsOld(nodeId: string): boolean;
+  /** Returns the error text if the pool has refused a live server because of its version. */
+  refusalAsOldOf(nodeId: string): string | undefined;
+  /** Returns the Consul version of a Raft peer, as this server's data directory has it. */
+  storedVersionOf(nodeId: string): string | undefined;
   /** Returns the key that encrypts gossip, in base64; undefined: gossip is not encrypted. */
   primaryKey(): string | undefined;
   /** Announces this server as the new leader to all members. */

@@ -3,6 +3,7 @@
  * and by its entry in the catalog.
  */
 import { expect, test } from "vitest";
+import { readClusterFile, writeClusterFile } from "../../../src/agent/pools/cluster-file.ts";
 import {
   simWorld,
   type AgentSpec,
@@ -125,20 +126,48 @@ test("a leader removes a dead old peer before it writes, and its return stops no
   expect(await peersOf(s1)).toHaveLength(3);
 });
 
-test("a server that has run for a while leaves the leadership to an old peer that returns", async () => {
+test("a leader that has run for a while stops if its quorum needs an old peer", async () => {
   await using world = await stoppedCluster();
   const { s1, s3 } = world;
   await startAll(world, s1);
   await world.clock.run(70_000);
   world.old.add("s3");
   await startAll(world, s3);
-  await world.clock.run(40_000);
-  expect((await world.leader([s1, s3])).name).toBe("s3");
-
-  await s3.json(`POST /v1/operator/raft/transfer-leader?id=${s1.nodeId}`);
+  const leader = await world.leader([s1, s3]);
+  if (leader === s3) await s3.json(`POST /v1/operator/raft/transfer-leader?id=${s1.nodeId}`);
+  expect(s1.isUp).toBe(true);
   await world.clock.run(20_000);
-  expect(hasLogged(s1, "Transferring the leadership to an old server")).toBe(true);
-  expect((await world.leader([s1, s3])).name).toBe("s3");
+  expect(s1.exitMessage).toBe(refusalOf("s3"));
+});
+
+test("a leader that has run for a while removes a running old peer that it does not need", async () => {
+  await using world = await stoppedCluster();
+  const { s1, s2, s3 } = world;
+  await startAll(world, s1, s2);
+  {
+    using _cut = world.links.partition([s1.host], [s2.host]);
+    await world.clock.run(70_000);
+  }
+  await world.leader([s1, s2]);
+  world.old.add("s3");
+  await startAll(world, s3);
+  await world.clock.run(30_000);
+  expect([s1.isUp, s2.isUp, (await peersOf(s1)).length]).toEqual([true, true, 2]);
+});
+
+test("a server without a leader stops beside a peer that its data directory knows as old", async () => {
+  await using world = await stoppedCluster("1.16.4");
+  const { s1, s3 } = world;
+  const file = await world.clock.until(readClusterFile(s1.platform, "/data"));
+  const members = file.members.map((member) => ({
+    ...member,
+    tags: { ...member.tags, build: `${OLD_VERSION}:` },
+  }));
+  await world.clock.until(writeClusterFile(s1.platform, "/data", { ...file, members }));
+  world.old.add("s3");
+  await startAll(world, s3, s1);
+  await world.clock.run(1000);
+  expect(s1.exitMessage).toBe(refusalOf("s3"));
 });
 
 test("a peer that was upgraded while all servers were down keeps its vote", async () => {

@@ -62,9 +62,6 @@ export type ErrorReason =
   | "query-missing"
   | "query-name-taken"
   | "intention-missing"
-  | "intention-exists"
-  /** The server is Consul 1.8, which finds intentions only by their IDs. */
-  | "intention-id-required"
   /** The intention is part of a config entry, so it has no ID. */
   | "intention-name-required"
   | "node-missing"
@@ -118,8 +115,6 @@ const PREFIX_PATTERNS = [
   /Raft error when \w+ snapshot: /,
   /error executing [a-z ]{1,30} blocking query: /,
   /Error communicating with the ACL Datacenter: /,
-  // Consul 1.8 starts many responses of status 400 with this.
-  /Bad request: /,
 ];
 const PREFIXES = new RegExp(`^(?:${PREFIX_PATTERNS.map(({ source }) => source).join("|")}){0,16}`);
 
@@ -168,8 +163,6 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   [/^Query not found/, "query-missing"],
   [/^name '.*' aliases an existing query name$/s, "query-name-taken"],
   [/^(?:Intention not found|Cannot \w+ non-existent intention)/, "intention-missing"],
-  [/^duplicate intention found/, "intention-exists"],
-  [/^(?:index error: UUID must be 36|Invalid Intention operation)/, "intention-id-required"],
   [/^cannot use legacy intention API/, "intention-name-required"],
   [/^Missing node registration/, "node-missing"],
   [/^Unknown service (?:ID )?'/, "service-missing"],

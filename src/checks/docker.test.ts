@@ -53,7 +53,7 @@ describe("a Docker check", () => {
     ]);
   });
 
-  // Consul 1.8.7 reports the same for these replies.
+  // Consul reports the same, except that it accepts a reply without an ID or an exit code.
   test.each<[keyof typeof OK, Reply, string]>([
     ["inspect", [200, '{"ExitCode":1}'], "warning: out\n"],
     ["inspect", [200, '{"ExitCode":2}'], "critical: out\n"],

@@ -83,8 +83,8 @@ describe("a gRPC check", () => {
   const failed = (code: string, text: string): string =>
     `critical: rpc error: code = ${code} desc = ${text}`;
 
-  // Consul 1.8.7 reports the same for these responses, except for the serving status, which has the
-  // text of Consul 1.16.
+  // Consul 1.16.4 reports the same for these responses. It has a longer text for a closed
+  // connection, and a higher limit for the size.
   test.each<[string, Respond, string]>([
     ["serving", withMessage([8, 1]), "passing: gRPC check 127.0.0.1:80: success"],
     ["not serving", withMessage([8, 2]), unhealthy("NOT_SERVING")],
@@ -101,22 +101,30 @@ describe("a gRPC check", () => {
     [
       "a malformed message",
       withMessage([0xff, 0xff]),
-      failed("Internal", "grpc: failed to unmarshal the received message unexpected EOF"),
+      failed(
+        "Internal",
+        "grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data",
+      ),
     ],
     [
       "a 404",
       withHttp(404, "text/plain"),
       failed(
         "Unimplemented",
-        'Not Found: HTTP status code 404; transport: received the unexpected content-type "text/plain"',
+        'unexpected HTTP status code received from server: 404 (Not Found); transport: received unexpected content-type "text/plain"',
       ),
     ],
     [
       "a web page",
       withHttp(200, "text/html"),
+      failed("Unknown", 'transport: received unexpected content-type "text/html"'),
+    ],
+    [
+      "a proxy's error with the content type of gRPC",
+      withHttp(503, "application/grpc"),
       failed(
-        "Unknown",
-        'OK: HTTP status code 200; transport: received the unexpected content-type "text/html"',
+        "Unavailable",
+        "unexpected HTTP status code received from server: 503 (Service Unavailable)",
       ),
     ],
     [
@@ -177,7 +185,7 @@ describe("a gRPC check", () => {
   });
 
   const dialing = (problem: string): string =>
-    failed("Unavailable", `connection error: desc = "transport: Error while dialing ${problem}"`);
+    failed("Unavailable", `connection error: desc = "transport: Error while dialing: ${problem}"`);
   test.each([
     ["127.0.0.1:1", "dial tcp 127.0.0.1:1: connect: connection refused"],
     ["127.0.0.1", "dial tcp: address 127.0.0.1: missing port in address"],

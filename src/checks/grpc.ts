@@ -79,7 +79,7 @@ async function checkHealth(
   if (status === undefined) {
     throw new GrpcError(
       "internal",
-      "grpc: failed to unmarshal the received message unexpected EOF",
+      "grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data",
     );
   }
   return status;
@@ -89,8 +89,8 @@ async function checkHealth(
 function connectionError(problem: string): Error {
   const stage = problem.startsWith("dial ")
     ? "Error while dialing"
-    : "authentication handshake failed:";
-  const description = JSON.stringify(`transport: ${stage} ${problem}`);
+    : "authentication handshake failed";
+  const description = JSON.stringify(`transport: ${stage}: ${problem}`);
   return new GrpcError("unavailable", `connection error: desc = ${description}`);
 }
 

@@ -9,7 +9,7 @@ async function reportOfBytes(bytes: string) {
   return (await firstReport(platform, { HTTP: "http://127.0.0.1/" })).report;
 }
 
-describe("an HTTP check has the status and output of Consul 1.8.7", () => {
+describe("an HTTP check has the status and output of Consul", () => {
   test.each([
     [200, "passing", "200 OK"],
     [201, "passing", "201 Created"],

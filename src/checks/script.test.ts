@@ -25,7 +25,7 @@ async function firstReport(program: SimProgram, options: { timeout?: number; max
 }
 
 describe("a script check", () => {
-  // Consul 1.8.7 reports the same for these scripts.
+  // Consul reports the same for these scripts.
   test.each<[string, SimProgram, object, string]>([
     ["exit 0", printing("", 0), {}, "passing: "],
     ["exit 1", printing("out\nerr\n", 1), {}, "warning: out\nerr\n"],

@@ -21,7 +21,7 @@ test.each<[string, Partial<CheckDefinition>, string]>([
   [
     "grpc",
     { GRPC: "127.0.0.1:1" },
-    `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing ${refused}"`,
+    `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing: ${refused}"`,
   ],
   ["script", { ScriptArgs: ["/no/such"] }, "fork/exec /no/such: no such file or directory"],
   // Runs in the container, not on the host.

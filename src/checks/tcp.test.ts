@@ -13,7 +13,7 @@ async function firstReport(target: string) {
 }
 
 describe("a TCP check", () => {
-  // Consul 1.8.7 reports the same for these targets.
+  // Consul reports the same for these targets. The text for an unknown port name varies with Go.
   test.each([
     ["127.0.0.1:80", "passing: TCP connect 127.0.0.1:80: Success"],
     ["localhost:http", "passing: TCP connect localhost:http: Success"],

@@ -66,7 +66,7 @@ test.each([
   ["a response without settings", [HEAD, MESSAGE, OK], "connection closed"],
   ["data before the headers", [SETTINGS, MESSAGE, HEAD, OK], "PROTOCOL_ERROR"],
   ["an incomplete message", [SETTINGS, HEAD, MESSAGE, frame(FRAME.data, 0, 1, Buffer.of(0)), OK], "unexpected EOF"],
-  ["no content type", [SETTINGS, headers({ ":status": "404" }, 5)], "missing content-type field"],
+  ["no content type", [SETTINGS, headers({ ":status": "404" }, 5)], "malformed header: missing HTTP content-type"],
   ["no trailers", [SETTINGS, HEAD, frame(FRAME.data, 1, 1, Buffer.of())], "without sending trailers"],
   ["a reset", [SETTINGS, frame(FRAME.reset, 0, 1, uint32(8))], "error code: CANCEL"],
   ["a reset without a code", [SETTINGS, frame(FRAME.reset, 0, 1, Buffer.of())], "transport is closing"],

@@ -24,13 +24,16 @@ export function unexpectedResponse(
   httpStatus: number,
   contentType: string | undefined,
 ): TransportError {
-  const transport =
-    contentType === undefined
-      ? "missing content-type field"
-      : `received the unexpected content-type ${JSON.stringify(contentType)}`;
-  const status = `${STATUS_CODES[httpStatus] ?? ""}: HTTP status code ${httpStatus}`;
-  const code = STATUS_OF_HTTP[httpStatus] ?? "unknown";
-  return new TransportError(code, `${status}; transport: ${transport}`);
+  const problems: string[] = [];
+  if (httpStatus !== 200) {
+    const status = `${httpStatus} (${STATUS_CODES[httpStatus] ?? ""})`;
+    problems.push(`unexpected HTTP status code received from server: ${status}`);
+  }
+  if (contentType === undefined) problems.push("malformed header: missing HTTP content-type");
+  else if (!contentType.startsWith("application/grpc")) {
+    problems.push(`transport: received unexpected content-type ${JSON.stringify(contentType)}`);
+  }
+  return new TransportError(STATUS_OF_HTTP[httpStatus] ?? "unknown", problems.join("; "));
 }
 
 /** HTTP/2 error codes (RFC 9113 §7) and grpc-go's status for each; index = wire value. */

@@ -255,16 +255,12 @@ export const DiscoveryChain = struct("CompiledDiscoveryChain", {
       description: "The groups of instances that requests can be routed to, keyed by ID.",
     }),
   ),
-  AutoVirtualIPs: extension(
-    list(text(), {
-      description:
-        "The virtual IP addresses that the servers have assigned to the service, for transparent proxies.",
-    }),
-  ),
-  ManualVirtualIPs: extension(
-    list(text(), {
-      description: "Additional virtual IP addresses manually assigned to the service.",
-    }),
-  ),
+  AutoVirtualIPs: list(text(), {
+    description:
+      "The virtual IP addresses that the servers have assigned to the service, for transparent proxies.",
+  }),
+  ManualVirtualIPs: list(text(), {
+    description: "Additional virtual IP addresses manually assigned to the service.",
+  }),
 });
 export type DiscoveryChain = Static<typeof DiscoveryChain>;

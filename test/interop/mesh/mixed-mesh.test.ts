@@ -22,6 +22,17 @@ async function send<T>(address: string, method: string, path: string, json?: obj
   return response.json() as T;
 }
 
+/**
+ * Consul computes the hashes of config entries again in a restore. That of `proxy-defaults` then
+ * changes, because it covers a field that Consul fills in after the first hash.
+ */
+const withoutDefaultsHash = (records: Readonly<Record<string, unknown>>): object => ({
+  ...records,
+  configEntries: Object.values(records["configEntries"] as Record<string, object>).map((entry) =>
+    "Config" in entry ? { ...entry, Hash: 0 } : entry,
+  ),
+});
+
 const entriesOf = (Name: string) => [
   { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } },
   { Kind: "service-defaults", Name, Protocol: "http" },
@@ -142,7 +153,7 @@ describe("a consul-1.16 leader with a rollcall follower", () => {
         expect(chain).toMatchObject({
           Chain: { StartNode: expect.stringMatching(`^router:${name}.default`) },
         });
-        expect(chain).toEqual(await readChain(LEADER));
+        expect(chain, cluster.agent(agent).name).toEqual(await readChain(LEADER));
         for (const entry of entriesOf(name)) {
           expect(await send(agent, "GET", `/v1/config/${entry.Kind}/${entry.Name}`)).toMatchObject(
             entry,
@@ -164,14 +175,19 @@ describe("a consul-1.16 leader with a rollcall follower", () => {
     for (const { Kind, Name } of entries.toReversed()) {
       await send(LEADER, "DELETE", `/v1/config/${Kind}/${Name}`);
     }
+    await expectSameRecords([LEADER, FOLLOWER], MESH_TABLES);
     const restored = await http(LEADER, "/v1/snapshot", { method: "PUT", body });
     expect(restored.status, restored.body).toBe(200);
     // The follower gets the leader's snapshot.
-    const { configEntries, intentions } = await expectSameRecords([LEADER, FOLLOWER], MESH_TABLES);
-    expect({ configEntries, intentions }).toEqual({
-      configEntries: records["configEntries"],
-      intentions: records["intentions"],
-    });
+    await eventually(
+      "the follower has the last entry again",
+      () => send(FOLLOWER, "GET", "/v1/config/terminating-gateway/exit-saved?stale"),
+      Boolean,
+    );
+    for (const server of [LEADER, FOLLOWER]) {
+      const found = await expectSameRecords([server], MESH_TABLES);
+      expect(withoutDefaultsHash(found)).toEqual(withoutDefaultsHash(records));
+    }
     for (const entry of entries) {
       expect(
         await send(FOLLOWER, "GET", `/v1/config/${entry.Kind}/${entry.Name}?stale`),

@@ -1,9 +1,9 @@
 /** The files of Raft that only exist in a cluster of several servers, or after rare events. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { eventually } from "../harness/index.ts";
-import { HOSTS, type Recording } from "./recording.ts";
+import { HOSTS, TOKEN, type Recording } from "./recording.ts";
 
 const [FIRST, SECOND] = HOSTS;
 const SETTINGS =
@@ -129,4 +129,30 @@ export async function recordRareCommands(recording: Recording): Promise<void> {
   await recording.request(FIRST, "GET kv/?recurse&consistent");
   await recording.request(FIRST, "PUT acl/bootstrap", { status: 403 });
   await recording.state(FIRST, ({ Type }) => Type !== "Tombstone" && Type !== "KVS");
+}
+
+/**
+ * A server has crashed before it wrote its latest history. It takes the times and authors of those
+ * changes from the stamps in its log.
+ */
+export async function recordStamps(recording: Recording): Promise<void> {
+  const acl = `-hcl=acl { enabled = true tokens { initial_management = "${TOKEN}" } }`;
+  const start = () => recording.startAgent("s1", FIRST, "-server", "-bootstrap", SETTINGS, acl);
+  const [history, aside] = [recording.path("s1", "history"), recording.path("aside")];
+  const first = start();
+  await recording.waitFor(FIRST, "PUT kv/in-history");
+  await first.kill("SIGTERM");
+  cpSync(history, aside, { recursive: true });
+
+  const second = start();
+  await recording.waitFor(FIRST, "PUT kv/only-in-log");
+  await second.kill("SIGKILL");
+  rmSync(history, { recursive: true });
+  renameSync(aside, history);
+
+  await recording.freeze();
+  start();
+  await recording.request<{ Changes: { Author?: object }[] }>(FIRST, "GET history?kind=key", {
+    until: ({ Changes }) => Changes.filter(({ Author }) => Author !== undefined).length === 2,
+  });
 }

@@ -9,7 +9,12 @@ import { writeGoldenFile } from "../../sim/stored-data/golden-file.ts";
 import { deleteDirectories } from "../harness/directories.ts";
 import { Program } from "../harness/index.ts";
 import { recordApps } from "./apps-scene.ts";
-import { recordDamagedServer, recordFollower, recordRareCommands } from "./raft-scenes.ts";
+import {
+  recordDamagedServer,
+  recordFollower,
+  recordRareCommands,
+  recordStamps,
+} from "./raft-scenes.ts";
 import { Recording } from "./recording.ts";
 import { recordAuthorities, recordClients, recordSecureDirectory } from "./secure-scenes.ts";
 import { recordServer } from "./server-scene.ts";
@@ -19,6 +24,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   follower: recordFollower,
   "damaged-server": recordDamagedServer,
   "rare-commands": recordRareCommands,
+  stamps: recordStamps,
   "secure-directory": recordSecureDirectory,
   authorities: recordAuthorities,
   clients: recordClients,

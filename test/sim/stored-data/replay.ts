@@ -111,7 +111,7 @@ export class Replay implements AsyncDisposable {
 
   async #command({ args, code, stdout }: Omit<StepOf<"command">, "kind">): Promise<string> {
     const { output, ended } = this.#startCommand(args);
-    const exitCode = await this.#world.clock.until(ended);
+    const exitCode = await this.#world.clock.until(ended, PATIENCE_MS).catch(() => "still running");
     const description = `rollcall ${args.join(" ")}\n${output.stderr}`;
     expect(exitCode, description).toBe(code);
     if (stdout !== undefined) expect(output.stdout, description).toContain(stdout);

@@ -141,6 +141,26 @@ async function waitForCoordinates(writes: RandomWrites): Promise<void> {
   await eventually("the last coordinate", read, ({ body }) => body.includes('"last"'));
 }
 
+/**
+ * Returns the lists as Consul restores them. A check keeps the name and tags that its instance had
+ * when the check was last written, but a restore of Consul copies the current ones into it.
+ */
+async function withRefreshedChecks(lists: Lists): Promise<Lists> {
+  type Instance = Readonly<{ ID: string; Service: string; Tags: unknown }>;
+  type Node = Readonly<{ Node: string; Services: readonly Instance[] | null }>;
+  const nodes = (await http(ADDRESS, "/v1/internal/ui/nodes", { headers })).json() as Node[];
+  const isSame = (a: string, b: unknown) => a.toLowerCase() === String(b).toLowerCase();
+  return JSON.parse(JSON.stringify(lists), (_, value: Lists | null) => {
+    if (value?.["CheckID"] === undefined) return value;
+    const node = nodes.find(({ Node }) => isSame(Node, value["Node"]));
+    const instance = node?.Services?.find(({ ID }) => isSame(ID, value["ServiceID"]));
+    return {
+      ...value,
+      ...(instance && { ServiceName: instance.Service, ServiceTags: instance.Tags }),
+    };
+  }) as Lists;
+}
+
 async function readVirtualIps(): Promise<string> {
   const names = NAMES.map((name) => `${name}.virtual.consul`);
   return (await run(["dig", "+noall", "+answer", "-p", "8600", `@${ADDRESS}`, ...names])).stdout;
@@ -157,7 +177,7 @@ describe.each(["defaults", "ACLs and TLS"])("with %s", { tags: ["consul-1_16", "
     const tls = `tls { internal_rpc { ${certificates.ca} ${certificates.files("server")}
       verify_incoming = true verify_outgoing = true verify_server_hostname = true } } auto_encrypt { allow_tls = true }`;
     const settings = mode === "defaults" ? "" : `${ACLS} ${tls}`;
-    let before: { readonly lists: unknown; readonly addresses: string } | undefined;
+    let expected: Readonly<Record<Implementation, object>> | undefined;
     let snapshot: Buffer | undefined;
     for (const implementation of [first, second, first]) {
       await using _ = await startServer(implementation, settings);
@@ -171,13 +191,14 @@ describe.each(["defaults", "ACLs and TLS"])("with %s", { tags: ["consul-1_16", "
         await waitForCoordinates(writes);
       } else await restore(snapshot);
       await waitUntilReady();
-      const state = {
-        lists: comparable(await readLists(PATHS), LOST_BY_CONSUL),
-        addresses: await readVirtualIps(),
+      const [lists, addresses] = [await readLists(PATHS), await readVirtualIps()];
+      const stateOf = (found: Lists) => ({ lists: comparable(found, LOST_BY_CONSUL), addresses });
+      if (expected) expect(stateOf(lists), implementation).toEqual(expected[implementation]);
+      expect(addresses).toContain("240.0.0.");
+      expected = {
+        rollcall: stateOf(lists),
+        "consul-1.16": stateOf(await withRefreshedChecks(lists)),
       };
-      expect(state, implementation).toEqual(before ?? state);
-      expect(state.addresses).toContain("240.0.0.");
-      before = state;
       const saved = await fetch(`http://${ADDRESS}:8500/v1/snapshot`, { headers });
       snapshot = Buffer.from(await saved.arrayBuffer());
     }

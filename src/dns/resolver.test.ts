@@ -135,7 +135,7 @@ function deterministicPart(message: ShownMessage, { edns }: TestQuestion): unkno
   return { rcode, flags, question, authority, ...inOrder };
 }
 
-test("returns the same replies from the cache as a new handler", { tags: "ci" }, async () => {
+test("returns the same replies from the cache as a new handler", { tags: "extended" }, async () => {
   let answers = 0;
   let misses = 0;
   const histories = fc.constantFrom(...TARGETS).chain((target) =>

@@ -1,7 +1,7 @@
 /**
  * Two clusters stay apart, and one cluster never splits. Complete agents in virtual time.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { withChecksum } from "../../platform/index.ts";

@@ -98,7 +98,7 @@ async function startDatacenter({ servers = 1, clients = 1, hcl = "", serverHcl =
   };
 }
 
-describe("an agent that cannot update the catalog", { tags: "ci" }, () => {
+describe("an agent that cannot update the catalog", { tags: "extended" }, () => {
   test("says so after a restart with an expired certificate, until the renewal; the catalog stays as it is", async () => {
     await using dc = await startDatacenter({ hcl: `${TLS}\n${ACL}` });
     await dc.send("c1", "PUT /v1/agent/service/register", WEB);
@@ -272,7 +272,7 @@ describe("an agent that cannot update the catalog", { tags: "ci" }, () => {
   });
 });
 
-describe("gossip stays quiet", { tags: "ci" }, () => {
+describe("gossip stays quiet", { tags: "extended" }, () => {
   const registerEverywhere = async (dc: Awaited<ReturnType<typeof startDatacenter>>) => {
     for (const name of dc.clientNames) await dc.send(name, "PUT /v1/agent/service/register", WEB);
   };
@@ -344,15 +344,19 @@ describe("in a pool of 1,000 members", () => {
     return times;
   }
 
-  test("about five agents a second announce and withdraw a fault of all", { tags: "ci" }, () => {
-    const times = announcementsOf(1000, (second) => second < 300);
-    expect(times).toHaveLength(2000);
-    const perWindow = new Map<number, number>();
-    for (const window of times.map((time) => Math.floor(time / 20))) {
-      perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
-    }
-    expect(Math.max(...perWindow.values()) / 20).toBeLessThan(7);
-  });
+  test(
+    "about five agents a second announce and withdraw a fault of all",
+    { tags: "extended" },
+    () => {
+      const times = announcementsOf(1000, (second) => second < 300);
+      expect(times).toHaveLength(2000);
+      const perWindow = new Map<number, number>();
+      for (const window of times.map((time) => Math.floor(time / 20))) {
+        perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
+      }
+      expect(Math.max(...perWindow.values()) / 20).toBeLessThan(7);
+    },
+  );
 
   test("no agent announces a fault that ends every 30 seconds", () => {
     expect(announcementsOf(100, (second) => second % 30 !== 0)).toEqual([]);
@@ -361,7 +365,7 @@ describe("in a pool of 1,000 members", () => {
 
 test(
   "each agent names a pair with one-way loss, to callers that may read its nodes",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     await using dc = await startDatacenter({ clients: 2, hcl: ACL });
     const cut = dc.links.cut([hostOf("c1")], [hostOf("c2")]);
@@ -382,7 +386,7 @@ test(
 
 test(
   "only the server with a wrong clock reports it, once, and until the clock is corrected",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     await using dc = await startDatacenter({ servers: 3, hcl: ACL });
     dc.links.jumpWall(hostOf("s2"), 60 * MINUTE_MS);
@@ -406,7 +410,7 @@ test(
 
 test(
   "troubleshoot names the faults that the nodes of both services report",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     await using dc = await startDatacenter({ clients: 3, hcl: "connect { enabled = true }" });
     const Upstreams = [{ DestinationName: "api", LocalBindPort: 9191 }];
@@ -440,7 +444,7 @@ test(
 
 test(
   "the permissions of the down policy do not count as those of the DNS token",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     await using dc = await startDatacenter({
       hcl: ACL.replace("acl {", 'acl { down_policy = "allow",'),

@@ -70,7 +70,7 @@ function startDemo(flags: readonly string[], overrides: Partial<CliHost> = {}) {
   };
 }
 
-describe("a running demo", { tags: "ci" }, () => {
+describe("a running demo", { tags: "extended" }, () => {
   // Loading code takes real time, during which the virtual clock would run on.
   beforeAll(async () => {
     await import("../../agent/testkit.ts");

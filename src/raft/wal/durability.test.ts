@@ -1,4 +1,4 @@
-/** @module-tag ci */
+/** @module-tag extended */
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

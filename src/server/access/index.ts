@@ -43,7 +43,7 @@ export {
 } from "./catalog.ts";
 export { canReadEntry, canWriteEntry } from "./config-entry.ts";
 export { canSeeAnyChange, canSeeChange } from "./history.ts";
-export { canReadIntention, requireIntentionWrite } from "./intention.ts";
+export { canReadIntention } from "./intention.ts";
 export { PendingOwners } from "./pending-owners.ts";
 export { hasName } from "./prepared-query.ts";
 export { canReadKey, requireKeyWrite } from "./kv.ts";

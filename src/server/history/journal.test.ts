@@ -1,7 +1,7 @@
 /**
  * A full journal: the heaviest writer loses its data first.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";

@@ -109,7 +109,7 @@ describe.each(STORES)("the import of %s loses nothing", (_, files) => {
     expect(await checkCrashes(files, [Infinity])).toBe(false);
   });
 
-  test("after a crash at each disk operation", { tags: ["ci"] }, async () => {
+  test("after a crash at each disk operation", { tags: ["extended"] }, async () => {
     let count = 0;
     while (await checkCrashes(files, [count])) count += 1;
     expect(count).toBeGreaterThan(80);

@@ -88,7 +88,7 @@ test("reads a bounded part of the state ahead, and closes it if the reader stops
   expect(sliceCount).toBeLessThan(30);
 });
 
-test("reads any state that it wrote", { tags: "ci" }, async () => {
+test("reads any state that it wrote", { tags: "extended" }, async () => {
   const { meta } = await read(backup);
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 2000 }), async (state) => {
@@ -264,7 +264,7 @@ describe("rejects an archive that", () => {
 
 const FUZZ_RUNS = Number(process.env["FUZZ_RUNS"] ?? 300);
 
-test("damaged archives cause no other error than a rejection", { tags: "ci" }, async () => {
+test("damaged archives cause no other error than a rejection", { tags: "extended" }, async () => {
   const changes = fc.array(fc.tuple(fc.nat(tar.length - 1), fc.nat(255)), { maxLength: 4 });
   const mutate = (bytes: Buffer, edits: readonly (readonly [number, number])[]): Buffer => {
     const copy = Buffer.from(bytes);

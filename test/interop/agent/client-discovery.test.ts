@@ -2,7 +2,7 @@
  * The resolver of @rollcall/client and what builds on it, and live configurations, with Rollcall
  * and with Consul.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";

@@ -1,7 +1,7 @@
 /**
  * The monotonic clock of real processes.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

@@ -2,7 +2,7 @@
  * The V8 code cache that the build creates for the bundle (scripts/build/code-cache.ts,
  * bin/launch.cjs).
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";

@@ -1,7 +1,7 @@
 /**
  * `rollcall demo` as a real process. src/cli/demo/demo.test.ts tests its keys in virtual time.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";

@@ -3,7 +3,7 @@
  * contains.
  *
  * @module-tag executable-node
- * @module-tag ci
+ * @module-tag extended
  */
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

@@ -1,7 +1,7 @@
 /**
  * Tests the gRPC and H2 ping checks of the built program against Node's HTTP/2 servers.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { createSecureServer, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";

@@ -2,7 +2,7 @@
  * The call that opens a FIFO without a writer never returns, like one to a hung disk.
  *
  * @module-tag linux
- * @module-tag ci
+ * @module-tag extended
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -2,7 +2,7 @@
  * Large honest users get complete results without a refusal, from a server and through a client
  * agent. `FULL_SIZE=1` selects the full size, which takes minutes and several gigabytes of memory.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

@@ -3,7 +3,7 @@
  * client is that of 10,000 clients on a machine with 4 GB. `FULL_SIZE=1` runs that many, which
  * needs as many open files in both processes.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { once } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";

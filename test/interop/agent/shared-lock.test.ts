@@ -1,7 +1,7 @@
 /**
  * @rollcall/client shares a lock with the command `lock`. `FULL_SIZE=1` runs 200 rounds.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { Client } from "@rollcall/client";

@@ -1,7 +1,7 @@
 /**
  * `secure add-service -rotate` replaces the token of a running client, and of a running Envoy.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

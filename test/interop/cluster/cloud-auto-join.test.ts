@@ -1,7 +1,7 @@
 /**
  * Servers find each other through stand-ins of the EC2 and Kubernetes APIs, and with multicast DNS.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";

@@ -2,7 +2,7 @@
  * A cluster of three server processes: elections, consistent reads, and no lost writes while the
  * leader is killed under load. `SIZE=200` kills more leaders.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

@@ -2,7 +2,7 @@
  * One of three servers has a damaged file in `raft/`. No client gets a wrong answer, and the server
  * is repaired without a command.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -2,7 +2,7 @@
  * A single server with a damaged file in `raft/` starts with all its data, or refuses to start with
  * advice that works.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { cpSync, readdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";

@@ -4,7 +4,7 @@
  * duplicate nodes.
  *
  * @module-tag root-namespaces
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

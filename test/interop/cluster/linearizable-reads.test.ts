@@ -4,7 +4,7 @@
  * `FULL_SIZE=1` has each fault for each role, twice.
  *
  * @module-tag root-namespaces
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { Cluster, fetchRaftServers, IS_FULL_SIZE } from "../harness/index.ts";

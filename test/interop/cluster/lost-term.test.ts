@@ -5,7 +5,7 @@
  * waits in its socket, it reads that response after the freeze, and leads for a moment longer.
  *
  * @module-tag root-namespaces
- * @module-tag ci
+ * @module-tag extended
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

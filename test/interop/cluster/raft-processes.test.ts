@@ -4,7 +4,7 @@
  * equal, and writes succeed after each kill. The servers take and install snapshots meanwhile.
  * `SIZE=100` kills more leaders.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { createConnection, type Socket } from "node:net";
 import { createInterface } from "node:readline";

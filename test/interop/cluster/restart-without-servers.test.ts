@@ -2,7 +2,7 @@
  * A client agent with `cache.persist`, ACLs and `auto_encrypt` starts after all servers and the
  * agent itself were killed.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { expect, test } from "vitest";

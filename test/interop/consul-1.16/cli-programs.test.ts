@@ -2,7 +2,7 @@
  * Tests commands that run until they are stopped, or that start programs: `lock`, `watch` and
  * `monitor`. The commands of both programs must behave the same with the agents of both.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";

@@ -1,7 +1,7 @@
 /**
  * The cluster ID beside a server of Consul, which has none.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { eventually, startCluster, tagsOf, type AgentProcess } from "../harness/index.ts";

@@ -3,7 +3,7 @@
  * still lists it as healthy.
  *
  * @module-tag root-namespaces
- * @module-tag ci
+ * @module-tag extended
  */
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";

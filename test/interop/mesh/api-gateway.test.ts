@@ -2,7 +2,7 @@
  * A real Envoy as an API gateway in front of real sidecars, with ACLs that deny by default.
  *
  * @module-tag envoy
- * @module-tag ci
+ * @module-tag extended
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { createServer, request as plainRequest, type Server } from "node:http";

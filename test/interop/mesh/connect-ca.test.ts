@@ -4,7 +4,7 @@
  * Another datacenter of either program trusts them too.
  *
  * @module-tag openssl
- * @module-tag ci
+ * @module-tag extended
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";

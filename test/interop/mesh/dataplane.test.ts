@@ -2,7 +2,7 @@
  * Programs without an agent, at the follower of two servers with TLS and ACLs that deny. The same
  * expectations hold for Consul 1.16.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { createServer } from "node:http";

@@ -3,7 +3,7 @@
  * requests, and certificates by SDS.
  *
  * @module-tag envoy
- * @module-tag ci
+ * @module-tag extended
  */
 import { generateKeyPairSync, sign, type KeyObject } from "node:crypto";
 import { createServer, get as httpGet } from "node:http";

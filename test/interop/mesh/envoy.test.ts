@@ -2,7 +2,7 @@
  * Real Envoys as proxies of services. With `FULL_SIZE=1` all tests run with each supported release;
  * otherwise the oldest one only gets random configurations.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { once } from "node:events";
 import {

@@ -3,7 +3,7 @@
  * ACLs, and a transparent proxy on the client. `SIZE=5000` runs the full size: 20,000
  * intentions over all services, and 20,000 for one of them.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { connect, type ClientHttp2Session } from "node:http2";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,6 +1,6 @@
 /**
  * @module-tag envoy
- * @module-tag ci
+ * @module-tag extended
  */
 import { test } from "vitest";
 import { eventually, startDevAgent } from "../harness/index.ts";

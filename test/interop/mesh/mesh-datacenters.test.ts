@@ -2,7 +2,7 @@
  * Replication of intentions and config entries between datacenters of all programs, with ACLs that
  * deny by default.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {

@@ -3,7 +3,7 @@
  * `api` (HTTP).
  *
  * @module-tag envoy
- * @module-tag ci
+ * @module-tag extended
  */
 import { once } from "node:events";
 import { createServer as createHttpServer, type ServerResponse } from "node:http";

@@ -4,7 +4,7 @@
  * through the mesh gateways.
  *
  * @module-tag envoy
- * @module-tag ci
+ * @module-tag extended
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from "node:crypto";
 import { once } from "node:events";

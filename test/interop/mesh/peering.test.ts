@@ -2,7 +2,7 @@
  * Real processes peer with each other: Rollcall with Rollcall, and with Consul 1.16.4 in both
  * roles. `RECORD=1` rewrites the recording that `src/server/peering/peer-stream.test.ts` replays.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { Resolver } from "node:dns/promises";
 import { readFileSync, writeFileSync } from "node:fs";

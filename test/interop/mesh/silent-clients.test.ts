@@ -3,7 +3,7 @@
  * Envoys.
  *
  * @module-tag envoy
- * @module-tag ci
+ * @module-tag extended
  */
 import { createServer } from "node:net";
 import { connect, type ConnectionOptions } from "node:tls";

@@ -7,7 +7,7 @@
  * @module-tag envoy
  * @module-tag curl
  * @module-tag dig
- * @module-tag ci
+ * @module-tag extended
  */
 import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";

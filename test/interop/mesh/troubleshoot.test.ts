@@ -2,7 +2,7 @@
  * `rollcall troubleshoot A B` through a client agent with a server of either program, and the
  * commands that it advises.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";

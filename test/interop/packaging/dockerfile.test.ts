@@ -2,7 +2,7 @@
  * The first stage of the Dockerfile, without a container engine or its base image.
  * image-archive.test.ts builds and starts the last stage.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";

@@ -2,7 +2,7 @@
  * Access control in three datacenters: all of Rollcall, a primary one of Consul with secondary ones
  * of Rollcall, and the reverse. One secondary replicates tokens, the other asks the primary.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";

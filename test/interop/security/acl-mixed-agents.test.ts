@@ -1,7 +1,7 @@
 /**
  * Client agents with ACLs and servers of either program: tokens work on both sides.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

@@ -3,7 +3,7 @@
  * the leader, tokens that any server creates work on all, and an anonymous request gets the same
  * response from all. A snapshot of that cluster keeps its tokens in a new one.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import {

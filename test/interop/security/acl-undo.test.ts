@@ -3,7 +3,7 @@
  * src/cli/history/acl-undo.test.ts has the other cases.
  *
  * @module-tag linux
- * @module-tag ci
+ * @module-tag extended
  */
 import { Client } from "@rollcall/client";
 import { expect, test } from "vitest";

@@ -2,7 +2,7 @@
  * Client agents that get their configuration from the servers (`auto_config`): each program is the
  * client, the server that it asks, and the leader to which that server forwards the request.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { generateKeyPairSync, sign } from "node:crypto";
 import { copyFileSync } from "node:fs";

@@ -2,7 +2,7 @@
  * Client agents without certificate files (`auto_encrypt`): servers of both programs issue
  * certificates to client agents of both, and accept no other connections.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { connect } from "node:tls";
 import { beforeAll, expect, test } from "vitest";

@@ -3,7 +3,7 @@
  * wait for such connections, which must not cost the leader its lead.
  *
  * @module-tag linux
- * @module-tag ci
+ * @module-tag extended
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";

@@ -2,7 +2,7 @@
  * A server with 512 MB of memory, filled until it refuses. `FULL_SIZE=1` keeps the default quota, a
  * quarter of the memory limit, and takes minutes.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

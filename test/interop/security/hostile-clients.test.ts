@@ -3,7 +3,7 @@
  * never read the response, and a flood of invalid DNS packets. Other clients still get responses,
  * memory stays bounded, and the agent closes all sockets when the attackers disconnect.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";

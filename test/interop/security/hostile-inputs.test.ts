@@ -5,7 +5,7 @@
  *
  * @module-tag user-namespaces
  * @module-tag ip
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { AGENT_NODE, DEADLINE_MS, IS_FULL_SIZE, run, TEST_TIMEOUT_MS } from "../harness/index.ts";

@@ -2,7 +2,7 @@
  * Floods a client agent and the leader with DNS lookups for names that an attacker chooses.
  *
  * @module-tag linux
- * @module-tag ci
+ * @module-tag extended
  */
 import { randomUUID } from "node:crypto";
 import { Resolver } from "node:dns/promises";

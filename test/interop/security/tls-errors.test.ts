@@ -3,7 +3,7 @@
  * address of the other side, and what to change, whether the agent is the server or the client. The
  * other side is Rollcall or Consul.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { testFile } from "../../../src/tls/testkit.ts";

@@ -1,7 +1,7 @@
 /**
  * Handshakes of `openssl s_client` and `curl` on the ports 8501 and 8300 agree with the settings.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { once } from "node:events";
 import { connect, createServer } from "node:net";

@@ -3,7 +3,7 @@
  * Rollcall again: each leads, follows, and is a client with a certificate from the servers
  * (`auto_encrypt`), and each calls the other in another datacenter.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";

@@ -4,7 +4,7 @@
  * the author, and the team reverts both.
  *
  * @module-tag linux
- * @module-tag ci
+ * @module-tag extended
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

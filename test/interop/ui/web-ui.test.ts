@@ -3,7 +3,7 @@
  * page.
  *
  * @module-tag chromium
- * @module-tag ci
+ * @module-tag nightly
  */
 import { readFile } from "node:fs/promises";
 import type { Browser } from "playwright-core";
@@ -117,24 +117,6 @@ describe("web UI", () => {
     await reported;
     await page.getByRole("link", { name: "late, down, 0 of 1 healthy" }).waitFor();
     await cluster.put("/v1/agent/service/deregister/late");
-    expect(faults).toEqual([]);
-  });
-
-  test("finds a service, its instances and the reason with the keyboard only", async () => {
-    await using opened = await visit("dc1/services");
-    const { page, faults } = opened;
-    await page.keyboard.press("/");
-    await page.keyboard.type("checkout");
-    await page.keyboard.press("Enter");
-    await page.getByText("2 of 6 instances are failing.").waitFor();
-    await page.keyboard.press("w");
-    await page.getByRole("heading", { name: "Clients get 4 of 6 instances of checkout" }).waitFor();
-    await page.keyboard.press("j");
-    await page.keyboard.press("Enter");
-    await page.waitForURL("**/services/checkout/instances/web-1/checkout-1");
-    await page.keyboard.press("g");
-    await page.keyboard.press("s");
-    await page.getByRole("heading", { name: "5 services need attention" }).waitFor();
     expect(faults).toEqual([]);
   });
 

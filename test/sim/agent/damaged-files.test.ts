@@ -1,7 +1,7 @@
 /**
  * Each file of a data directory beside the Raft log and its snapshots, under each kind of damage.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { dirname } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";

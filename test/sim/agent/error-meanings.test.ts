@@ -2,7 +2,7 @@
  * An error keeps its meaning on its way from a server through a client agent, whatever names it
  * quotes.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { startTestAgent } from "../../../src/agent/testkit.ts";

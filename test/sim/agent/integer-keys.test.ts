@@ -40,7 +40,7 @@ const REQUESTS: Readonly<Record<string, (count: number) => [path: string, body: 
 
 test.each(Object.entries(REQUESTS))(
   "stores integer keys in little memory: %s",
-  { tags: "ci" },
+  { tags: "extended" },
   async (_, of) => {
     await using agent = await startTestAgent("");
     const { clock } = agent.platform;

@@ -11,7 +11,7 @@ import {
   type Watcher,
 } from "./testkit.ts";
 
-const SLOW = { tags: "ci" } as const;
+const SLOW = { tags: "extended" } as const;
 
 type Ids = Readonly<Record<"SecretID" | "AccessorID", string>>;
 interface Instance {

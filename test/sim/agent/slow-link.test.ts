@@ -4,7 +4,7 @@ import type { WireRequest } from "../../../src/http/testkit.ts";
 import type { LinkConditions } from "../../../src/platform/sim/index.ts";
 import { simWorld, namesOf } from "../../../src/agent/simulation/world.testkit.ts";
 
-const SLOW = { tags: "ci" } as const;
+const SLOW = { tags: "extended" } as const;
 const LINK = { latency: { kind: "fixed", ms: 100 }, bytesPerS: 100_000 } as const;
 const CUT_MS = 12_000;
 const [NEAR, CLIENT, THIRD] = ["10.0.0.1", "10.0.1.1", "10.2.0.1"];

@@ -36,13 +36,13 @@ test("the table has a row for each scenario, and no other", () => {
   expect([...BOUNDS.keys()]).toEqual(Object.keys(PLACES));
 });
 
-describe.each(Object.keys(PLACES))("%s", { tags: "ci" }, (place) => {
+describe.each(Object.keys(PLACES))("%s", { tags: "extended" }, (place) => {
   test.each(FAULTS)("uses the healthy target in time if the other %s", (fault) =>
     expectDelays(place, fault, BOUNDS.get(place)?.[FAULTS.indexOf(fault)]),
   );
 });
 
-describe(`if a target ${SILENT_AFTER_HANDSHAKE}`, { tags: "ci" }, () => {
+describe(`if a target ${SILENT_AFTER_HANDSHAKE}`, { tags: "extended" }, () => {
   test.each([...boundsIn(secondTable)])("%s uses the healthy one in time", (place, [bounds]) =>
     expectDelays(place, SILENT_AFTER_HANDSHAKE, bounds),
   );

@@ -2,7 +2,7 @@
  * DNS lookups and stale reads need no leader, so they must not notice its loss. That holds because
  * client agents send them to a follower. See docs/internals/failover.md.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";

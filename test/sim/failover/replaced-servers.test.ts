@@ -1,7 +1,7 @@
 /**
  * A client agent with `auto_config` whose stored response lists only servers that are gone.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { readText } from "../../../src/agent/testkit.ts";

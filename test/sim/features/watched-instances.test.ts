@@ -1,7 +1,7 @@
 /**
  * Feeds for client agents under faults; SEED=1 SEEDS=100 for more.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MANAGE_ALL } from "../../../src/acl/index.ts";

@@ -1,7 +1,7 @@
 /**
  * Watchers of a service in another datacenter, over slow links; SEED=1 SEEDS=100 for more.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MANAGE_ALL } from "../../../src/acl/index.ts";

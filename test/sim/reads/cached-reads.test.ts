@@ -1,4 +1,4 @@
-/** @module-tag ci */
+/** @module-tag extended */
 import { expect, test, vi } from "vitest";
 import { METHODS } from "../../../src/rpc/index.ts";
 import { ReadView } from "../../../src/server/state/index.ts";

@@ -2,7 +2,7 @@
  * Complete agents: a restore reaches only one server, and the cluster continues with a leader that
  * this server has never had as a peer.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { simulatedMachines } from "../../../src/agent/pools/testkit.ts";

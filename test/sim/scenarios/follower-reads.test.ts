@@ -12,7 +12,7 @@ import { drawDatacenterSwarm } from "../datacenter/datacenter-swarm.ts";
 import { httpClient } from "../harness/http-client.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
-const SLOW = { tags: "ci" };
+const SLOW = { tags: "extended" };
 const LATENCY_MS = 0.5;
 
 test("reads on followers and nonvoters are linearizable under faults", SLOW, async () => {

@@ -2,7 +2,7 @@
  * An idle agent spends its processor time on waking up, for timers and for packets. So their number
  * must not grow unnoticed.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test, vi } from "vitest";
 import { HostClock } from "../../../src/platform/sim/process-platform.ts";

@@ -37,7 +37,7 @@ testSeeds(
 
 test(
   "servers keep their leader and answer stale reads during a long deletion",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     await using cluster = await startDefaultCluster("long deletion");
     const { agents, leader, call, clock } = cluster;

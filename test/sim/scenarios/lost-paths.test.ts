@@ -33,13 +33,17 @@ test("a server returns as a voter after the loss of any path", { tags: "nightly"
 });
 
 // This is a limit that docs/internals/guarantees.md names.
-test("the simulation detects a voter that starts without its term", { tags: "ci" }, async () => {
-  await using cluster = await startDefaultCluster("lost evidence");
-  const { clock, agents } = cluster;
-  const server = agents[0] as SimAgent;
-  for (const agent of agents) agent.crash();
-  for (const path of ["/data/raft", "/data/expected"]) server.disk.lose(path);
+test(
+  "the simulation detects a voter that starts without its term",
+  { tags: "extended" },
+  async () => {
+    await using cluster = await startDefaultCluster("lost evidence");
+    const { clock, agents } = cluster;
+    const server = agents[0] as SimAgent;
+    for (const agent of agents) agent.crash();
+    for (const path of ["/data/raft", "/data/expected"]) server.disk.lose(path);
 
-  void server.start();
-  await expect(clock.run(1000)).rejects.toThrow("the voter s1 has started without its term");
-});
+    void server.start();
+    await expect(clock.run(1000)).rejects.toThrow("the voter s1 has started without its term");
+  },
+);

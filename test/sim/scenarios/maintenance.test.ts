@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { createCluster, SETTLE_MS } from "./named-cluster.ts";
 
-describe("servers", { tags: "ci" }, () => {
+describe("servers", { tags: "extended" }, () => {
   test("keep their quorum while they reboot in turn", async () => {
     await using cluster = createCluster("s1 s2 s3", "bootstrap_expect = 3");
     await cluster.start("s1 s2 s3", 5000);
@@ -49,7 +49,7 @@ describe("servers", { tags: "ci" }, () => {
   });
 });
 
-describe("a client agent that restarts", { tags: "ci" }, () => {
+describe("a client agent that restarts", { tags: "extended" }, () => {
   const target = (port: number): string => `tcp = "10.0.9.2:${port}" interval = "20s"`;
   const CHECKS = {
     tcp: target(1),

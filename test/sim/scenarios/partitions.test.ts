@@ -2,7 +2,7 @@
  * Three complete servers and one partition: what Consul's clients rely on while it lasts and after
  * it.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { headerOf } from "../../../src/http/testkit.ts";
@@ -88,7 +88,7 @@ test.each(["leader", "follower"])(
 // do not find this.
 test(
   "a server that was isolated stays a peer and keeps its node in the catalog",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const { datacenter, clock, leader, call, isolate } = await startDatacenter("2");
     const { servers, links } = datacenter;

@@ -21,7 +21,7 @@ test.each(["bootstrap = true", "bootstrap_expect = 1"])(
   },
 );
 
-describe("a cluster with read replicas", { tags: "ci" }, () => {
+describe("a cluster with read replicas", { tags: "extended" }, () => {
   test("counts only voters for the bootstrap, the failure tolerance and the quorum", async () => {
     await using cluster = createCluster("s1 s2 s3 r1 r2", "bootstrap_expect = 3");
     const { call, agent, clock } = cluster;

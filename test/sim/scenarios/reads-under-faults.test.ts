@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { changeIn, startSteeredCluster, type SteeredCluster } from "./steered-cluster.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
-const SLOW = { tags: "ci" };
+const SLOW = { tags: "extended" };
 const ROOT = "11111111-1111-1111-1111-111111111111";
 const ACLS = {
   token: ROOT,

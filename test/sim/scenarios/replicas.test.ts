@@ -2,7 +2,7 @@
  * Three complete servers and a client agent: a server with wrong or missing state is found, and
  * answers nobody with it.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { testMemory } from "../../../src/limits/testkit.ts";
@@ -161,7 +161,7 @@ describe("operator verify", () => {
     },
   );
 
-  test("runs on the leader without a request", { tags: "ci" }, async () => {
+  test("runs on the leader without a request", { tags: "extended" }, async () => {
     await using dc = await startDatacenter("3");
     const isPlanted = async () =>
       (await dc.call(dc.follower, "GET /v1/kv/planted?stale"))?.status !== 404;
@@ -173,7 +173,7 @@ describe("operator verify", () => {
     expect([await dc.unhealthy(), await dc.gauge(dc.leader, "verify.different")]).toEqual([[], 0]);
   });
 
-  test("keeps a verdict through a restart and a new leader", { tags: "ci" }, async () => {
+  test("keeps a verdict through a restart and a new leader", { tags: "extended" }, async () => {
     await using dc = await startDatacenter("8");
     dc.corrupt(dc.follower, "set", "planted");
     await dc.verify();
@@ -237,39 +237,43 @@ describe("operator verify", () => {
   });
 });
 
-test("autopilot, metrics, info and readiness report a hung disk", { tags: "ci" }, async () => {
-  await using dc = await startDatacenter("10");
-  const { follower } = dc;
-  const report = async () => ({
-    unhealthy: await dc.unhealthy(),
-    stalled: await dc.gauge(follower, "server.condition", "stalled"),
-    info: (await dc.json<{ Stats: { rollcall: object } }>(follower, "GET /v1/agent/self")).Stats
-      .rollcall,
-    ready: (await dc.call(follower, "GET /v1/agent/ready", { token: "" }))?.status,
-  });
-  const hang = follower.disk.hang((_, path) => path.includes("/wal/"));
-  await dc.call(dc.leader, "PUT /v1/kv/key");
-  await dc.clock.run(30_000);
-  const reason = expect.stringContaining("disk") as unknown;
-  expect(await report()).toMatchObject({
-    unhealthy: [{ Name: follower.name, Condition: "stalled", Reason: reason, Voter: true }],
-    stalled: 1,
-    info: { condition: "stalled", condition_reason: reason },
-    ready: 503,
-  });
-  expect(await dc.gauge(follower, "raft.wal.pending_write_age")).toBeGreaterThan(9000);
-  expect(await dc.gauge(dc.other, "state.age")).toBeLessThan(1000);
-  hang[Symbol.dispose]();
-  await dc.clock.run(30_000);
-  const info = { condition: "current" };
-  expect(await report()).toMatchObject({ unhealthy: [], stalled: 0, info, ready: 200 });
-  expect(await dc.gauge(follower, "raft.wal.pending_write_age")).toBe(0);
-});
+test(
+  "autopilot, metrics, info and readiness report a hung disk",
+  { tags: "extended" },
+  async () => {
+    await using dc = await startDatacenter("10");
+    const { follower } = dc;
+    const report = async () => ({
+      unhealthy: await dc.unhealthy(),
+      stalled: await dc.gauge(follower, "server.condition", "stalled"),
+      info: (await dc.json<{ Stats: { rollcall: object } }>(follower, "GET /v1/agent/self")).Stats
+        .rollcall,
+      ready: (await dc.call(follower, "GET /v1/agent/ready", { token: "" }))?.status,
+    });
+    const hang = follower.disk.hang((_, path) => path.includes("/wal/"));
+    await dc.call(dc.leader, "PUT /v1/kv/key");
+    await dc.clock.run(30_000);
+    const reason = expect.stringContaining("disk") as unknown;
+    expect(await report()).toMatchObject({
+      unhealthy: [{ Name: follower.name, Condition: "stalled", Reason: reason, Voter: true }],
+      stalled: 1,
+      info: { condition: "stalled", condition_reason: reason },
+      ready: 503,
+    });
+    expect(await dc.gauge(follower, "raft.wal.pending_write_age")).toBeGreaterThan(9000);
+    expect(await dc.gauge(dc.other, "state.age")).toBeLessThan(1000);
+    hang[Symbol.dispose]();
+    await dc.clock.run(30_000);
+    const info = { condition: "current" };
+    expect(await report()).toMatchObject({ unhealthy: [], stalled: 0, info, ready: 200 });
+    expect(await dc.gauge(follower, "raft.wal.pending_write_age")).toBe(0);
+  },
+);
 
 describe("a server that cannot decode the log", () => {
   test.each(["has stopped applying", "has never caught up"])(
     "answers no stale reads itself when it %s",
-    { tags: "ci" },
+    { tags: "extended" },
     async (fault) => {
       let isRefused = false;
       await using dc = await startDatacenter("6", {
@@ -305,7 +309,7 @@ describe("a write that waits for a leader", () => {
     ["follower", "PUT /v1/acl/policy", '{"Name":"late"}', "/v1/acl/policy/name/late"],
   ] as const)(
     "is dropped with its caller: %s, %s",
-    { tags: "ci" },
+    { tags: "extended" },
     async (role, request, body, path) => {
       await using dc = await startDatacenter("7");
       dc.datacenter.crash(dc.leader);

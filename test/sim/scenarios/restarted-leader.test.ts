@@ -41,7 +41,7 @@ async function restart({ clock }: Cluster, server: SimAgent): Promise<number> {
 
 test.each(SEEDS)(
   "every agent accepts writes within a second of the leader's start: seed %s",
-  { tags: "ci" },
+  { tags: "extended" },
   async (seed) => {
     await using cluster = await startCluster(`restart ${seed}`);
     const { clock, leader, agents, call } = cluster;
@@ -61,7 +61,7 @@ test.each(SEEDS)(
 
 test.each(SEEDS)(
   "writes that arrive while the leader is down end within a second of its start: seed %s",
-  { tags: "ci" },
+  { tags: "extended" },
   async (seed) => {
     await using cluster = await startCluster(`held ${seed}`);
     const { clock, leader, agents, send } = cluster;
@@ -84,7 +84,7 @@ test.each(SEEDS)(
   },
 );
 
-test("a leader resumes with one of its two followers", { tags: "ci" }, async () => {
+test("a leader resumes with one of its two followers", { tags: "extended" }, async () => {
   await using cluster = await startCluster("one follower");
   const { clock, leader, agents } = cluster;
   agents.find((agent) => agent !== leader)?.crash();
@@ -96,7 +96,7 @@ test("a leader resumes with one of its two followers", { tags: "ci" }, async () 
 
 test.each(SEEDS)(
   "a leader that keeps crashing is replaced: seed %s",
-  { tags: "ci" },
+  { tags: "extended" },
   async (seed) => {
     await using cluster = await startCluster(`crash loop ${seed}`);
     const { clock, leader, agents } = cluster;

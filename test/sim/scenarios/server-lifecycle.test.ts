@@ -1,7 +1,7 @@
 /**
  * Complete agents: servers leave, are replaced, change their roles and lose their data.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { simulatedMachines } from "../../../src/agent/pools/testkit.ts";

@@ -2,7 +2,7 @@
  * A fault that all servers share starts no repair and no loop of elections: no other server would
  * do better.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SimRandom, type SimClock, type SimDisk } from "../../../src/platform/sim/index.ts";
@@ -92,7 +92,7 @@ async function startServers(raftMultiplier = 1) {
 
 describe(
   "a fault of all servers starts no repair and no loop of elections",
-  { tags: ["ci"] },
+  { tags: ["extended"] },
   () => {
     test("more writes than network and disks can take", async () => {
       const { datacenter, load, term, writes } = await startServers();
@@ -147,7 +147,7 @@ describe(
 
 test(
   "if an entry fails on all servers, stale reads work until the operator skips it",
-  { tags: ["ci"] },
+  { tags: ["extended"] },
   async () => {
     const { datacenter, call, term, write } = await startServers();
     const { clock, servers } = datacenter;

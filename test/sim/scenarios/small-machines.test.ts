@@ -1,7 +1,7 @@
 /**
  * Servers that get little processor time.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { every } from "../../../src/platform/index.ts";

@@ -40,7 +40,7 @@ async function startDatacenter() {
 
 test(
   "three servers elect a leader within five seconds, and report a contact with it in the last second",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const { datacenter, call } = await startDatacenter();
     for (const server of datacenter.servers) {
@@ -52,7 +52,7 @@ test(
 
 test(
   "all agents return a new service within a second, and omit it within 31 seconds after its agent crashes",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const { datacenter, client, call, expectWithin } = await startDatacenter();
     const doAllReturn = async (count: number): Promise<boolean> => {
@@ -70,18 +70,22 @@ test(
   },
 );
 
-test("a write succeeds within five seconds after the leader crashes", { tags: "ci" }, async () => {
-  const { datacenter, client, call, expectWithin } = await startDatacenter();
-  datacenter.crash(datacenter.leader as SimAgent);
-  await expectWithin(
-    5000,
-    async () => (await call(client, "/v1/kv/a", "PUT", "1"))?.status === 200,
-  );
-});
+test(
+  "a write succeeds within five seconds after the leader crashes",
+  { tags: "extended" },
+  async () => {
+    const { datacenter, client, call, expectWithin } = await startDatacenter();
+    datacenter.crash(datacenter.leader as SimAgent);
+    await expectWithin(
+      5000,
+      async () => (await call(client, "/v1/kv/a", "PUT", "1"))?.status === 200,
+    );
+  },
+);
 
 test(
   "no agent marks a paused agent as failed later than a second after it resumes",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const { datacenter, clock, client } = await startDatacenter();
     const paused = datacenter.links.pause(client.host);

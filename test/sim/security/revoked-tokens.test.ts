@@ -1,7 +1,7 @@
 /**
  * Deleted and expired tokens under partitions; SEED=1 SEEDS=100 for more.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect } from "vitest";
 import { runRevokedTokens } from "./revoked-tokens.ts";

@@ -1,7 +1,7 @@
 /**
  * `migrate compare` against agents with unusual settings.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
  * `migrate compare` against a running agent of Consul, and a Rollcall agent in its place.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";

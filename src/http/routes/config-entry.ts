@@ -1,6 +1,6 @@
 /** `/v1/config` and `/v1/discovery-chain` (Consul HTTP API, "Config", "Discovery Chain"). */
 import { decodeConfigEntry, hasNewestFields } from "../../mesh/config-entries/index.ts";
-import { messageOf, reasonOf, refused, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseUint } from "../../encoding/go/index.ts";
 import { checkJsonValues, LimitError } from "../../limits/index.ts";
 import {
@@ -25,7 +25,6 @@ import {
   type Static,
   type TSchema,
 } from "../../model/index.ts";
-import { DEFAULT_QUERY } from "../../rpc/index.ts";
 import { auditName } from "../audit.ts";
 import {
   CACHED_PARAMETERS,

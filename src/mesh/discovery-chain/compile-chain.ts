@@ -216,7 +216,7 @@ class ChainCompiler {
     this.#nodes.set(key, {
       ...node,
       Splits: (Splits ?? []).map((split) => {
-        const { Weight, Service, ServiceSubset, RequestHeaders, ResponseHeaders } = split;
+        const { Weight, Service, ServiceSubset } = split;
         const name = Service || Name;
         const destination = this.#local({ Service: name, ServiceSubset });
         const NextNode =
@@ -224,11 +224,7 @@ class ChainCompiler {
             ? this.#splitterOrResolver(destination)
             : this.#resolver(destination);
         this.#countStep(name + NextNode);
-        return {
-          Definition: split,
-          Weight,
-          NextNode,
-        };
+        return { Definition: split, Weight, NextNode };
       }),
     });
     return key;
@@ -292,7 +288,7 @@ class ChainCompiler {
   }
 
   #target(destination: Destination, entry: ServiceResolver | undefined): DiscoveryTarget {
-    const { Service, ServiceSubset, Datacenter, Peer } = destination;
+    const { Service, ServiceSubset, Peer } = destination;
     const ID = targetId(destination);
     const known = this.#targets.get(ID);
     if (known !== undefined) return known;
@@ -364,7 +360,7 @@ class ChainCompiler {
     Service: to.Service,
     ServiceSubset: to.ServiceSubset ?? "",
     Namespace: to.Namespace || DEFAULT_SCOPE,
-    Partition: DEFAULT_SCOPE && (to.Partition || DEFAULT_SCOPE),
+    Partition: to.Partition || DEFAULT_SCOPE,
     Datacenter: this.#request.datacenter,
     Peer: "",
   });

@@ -2,7 +2,7 @@
  * A client's connection to one server. Each call has a stream of its own; idle streams are reused.
  */
 import type { Duplex } from "node:stream";
-import { messageOf, refused, RollcallError } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import { malformed, MsgpackWriter, type MsgpackReader } from "../../encoding/msgpack/index.ts";
 import {
   afterRunningFor,

@@ -22,12 +22,7 @@ import {
   type CertificateRequest,
   type SpiffeId,
 } from "../../mesh/csr/index.ts";
-import {
-  providerIdOf,
-  type CaConfiguration,
-  type CaProviderState,
-  type CaRoot,
-} from "../../model/index.ts";
+import { type CaConfiguration, type CaProviderState, type CaRoot } from "../../model/index.ts";
 import { onThreads } from "../../platform/index.ts";
 import {
   settingsOf,

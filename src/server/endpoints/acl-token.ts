@@ -1,5 +1,5 @@
 /** ACL.Token*: reads and writes tokens. */
-import { expandToken, requireAccess, tokenNotFound } from "../../acl/index.ts";
+import { expandToken, requireAccess } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   isExpired,

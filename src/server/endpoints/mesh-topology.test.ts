@@ -12,10 +12,8 @@ import {
   type NodeService,
 } from "../../model/index.ts";
 import { MsgpackReader, MsgpackWriter, readAny } from "../../encoding/msgpack/index.ts";
-import { decodeReply } from "../../rpc/methods/method.ts";
 import { decodeCall, serverCodecOf } from "../../rpc/methods/server-codecs.ts";
-import { METHODS, type RpcHandlers } from "../../rpc/methods/table.ts";
-import { encodeAny } from "../../rpc/testkit.ts";
+import type { RpcHandlers } from "../../rpc/methods/table.ts";
 import { caContextOf } from "../ca/testkit.ts";
 import { configEntryCommand, systemMetadataCommand } from "../state/index.ts";
 import { endpointsUnderTest, register } from "./testkit.ts";

@@ -120,7 +120,7 @@ async function readIntentionEntries(
   return all.value.Entries;
 }
 
-/** Returns the entries that the primary datacenter will have once it has migrated its intentions. */
+/** Returns the entries that the primary datacenter will have after it migrates its intentions. */
 async function readLegacyIntentions(round: Round): Promise<readonly ConfigEntry[]> {
   const { call, query, store, gates, scheduler } = round;
   // After this datacenter's migration, a Consul leader would replicate only config entries. The
@@ -132,8 +132,9 @@ async function readLegacyIntentions(round: Round): Promise<readonly ConfigEntry[
     );
   }
   const { Intentions, DataOrigin } = requireComplete(await call("Intention.List", query)).value;
-  if (DataOrigin === "config")
+  if (DataOrigin === "config") {
     throw refused("the primary datacenter has just migrated its intentions");
+  }
   const entries: ConfigEntry[] = [];
   for await (const entry of paced(migratedEntriesOf(Intentions), scheduler, "replication")) {
     entries.push(entry);

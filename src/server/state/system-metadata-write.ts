@@ -54,7 +54,7 @@ function noteChange(
   const hasEntries = tx.tables.systemMetadata.size > 0;
   if (hasEntries === hadEntries) return;
 
-  // Rollcall 3.0.0 raises this index here, because its wildcards of gateways depend on whether there
-  // is system metadata. All servers must get the same indexes from the same log.
+  // Rollcall 3.0.0 raises this index here, because its wildcards of gateways depend on whether
+  // there is system metadata. All servers must get the same indexes from the same log.
   if (tx.tables.indexes.get(indexRow.gatewayServices)) tx.bump(indexRow.gatewayServices);
 }

@@ -28,11 +28,11 @@ function createWorld(...names: readonly string[]) {
 }
 
 async function namesIn(agent: SimAgent, path: string): Promise<string[]> {
-  const members = (await agent.json(`GET ${path}`)) as { readonly Name: string }[];
+  const members = await agent.json<{ readonly Name: string }[]>(`GET ${path}`);
   return members.map(({ Name }) => Name).toSorted();
 }
 const peersOf = async (agent: SimAgent) =>
-  ((await agent.json("GET /v1/status/peers")) as string[]).toSorted();
+  (await agent.json<string[]>("GET /v1/status/peers")).toSorted();
 const hasLogged = ({ lines }: SimAgent, text: string): boolean =>
   lines.some((line) => line.includes(text));
 

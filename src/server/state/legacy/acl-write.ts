@@ -1,4 +1,4 @@
-/** The tokens of the ACL system that Consul 1.8 still wrote: log command 4, and snapshot record 4. */
+/** The legacy ACL tokens that Consul 1.8 still wrote: log command 4, and snapshot record 4. */
 import { refused } from "../../../errors/index.ts";
 import { AclToken, zeroValue, type OpaqueRecord } from "../../../model/index.ts";
 import { bootstrap, hashText, putLegacyToken } from "../acl/acl-write.ts";

@@ -1,4 +1,4 @@
-/** Reads of config entries. The state store keeps them as opaque records, which are decoded once. */
+/** Reads of config entries. The store keeps them as opaque records, which are decoded once. */
 import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { decodeStoredEntry } from "../record-decoder.ts";

@@ -101,8 +101,9 @@ test(
         const readConsul = () =>
           theirs.quietMs() > CONSUL_QUIET_MS ? theirs.observe() : undefined;
         const observation = await waitUntilEqual(mesh, readConsul, ours, new Set(DIFFERENCES));
-        if (RECORDED.flat().includes(seed))
+        if (RECORDED.flat().includes(seed)) {
           recording[seed] = { input: digestOf(mesh), observation };
+        }
       }
     }
     if (process.env["RECORD"] === "1") {

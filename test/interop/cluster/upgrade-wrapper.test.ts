@@ -3,6 +3,8 @@
  *
  * @module-tag ci
  */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import {
@@ -14,7 +16,7 @@ import {
   startCluster,
 } from "../harness/index.ts";
 import { fetchOnce } from "./orders-caller.ts";
-import { buildPreviousRelease, PREVIOUS_RELEASE } from "./previous-release.ts";
+import { buildPreviousRelease, PREVIOUS_RELEASE, runOrThrow } from "./previous-release.ts";
 
 const APP = [AGENT_NODE, fileURLToPath(new URL("orders-app.cjs", import.meta.url))];
 
@@ -26,6 +28,7 @@ test(
     await using cluster = await startCluster("s1");
     const agent = cluster.agent("s1");
     const { address } = agent;
+    const settings = createDirectory();
     const flags = `-name=orders -port=8080 -address=${address} -check=/health -config=orders/
       -http-addr=${address}:8500 -state-dir=${createDirectory()} -drain=0s -settle=1s`.split(/\s+/);
     const start = (program: string) =>
@@ -38,17 +41,19 @@ test(
         ({ body }) => body === mode,
       );
     const rollOut = async (mode: string): Promise<void> => {
-      await cluster.waitForLeader();
-      const { status } = await agent.request("/v1/kv/orders/mode", { method: "PUT", body: mode });
-      expect(status).toBe(200);
-      await waitForMode(mode);
       await eventually(
         "the instance is healthy",
-        () => agent.request("/v1/health/service/orders?passing"),
-        ({ body }) => body.includes("orders"),
+        () => agent.request("/v1/health/service/orders?passing&consistent"),
+        ({ status, body }) => status === 200 && body.includes("orders"),
       );
+      writeFileSync(join(settings, "mode"), mode);
+      // A wrapper that is stopped before its trial has ended goes back to its earlier settings.
+      const sync = ["kv", "sync", `-http-addr=${address}:8500`, "-yes", "-wait"];
+      expect(await runOrThrow([ROLLCALL, ...sync, settings, "orders/"])).toContain("1 of 1");
+      await waitForMode(mode);
     };
 
+    await agent.request("/v1/kv/orders/mode", { method: "PUT", body: "v0" });
     let wrapper = start(previous);
     await rollOut("v1");
     for (const [program, saved, next] of [

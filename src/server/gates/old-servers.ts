@@ -90,16 +90,17 @@ export class OldServers implements Disposable {
 
   /** Takes one step toward a leader without old peers. */
   async #resolve(peers: readonly OldPeer[]): Promise<void> {
-    const { logger, nodeId, consensus, pool, onFailure } = this.#options;
+    const { logger, nodeId, consensus, lookup, pool, onFailure } = this.#options;
     const isSilent = (id: string): boolean => consensus.lastResponseMs(id) >= SILENCE_MS;
+    // The pool remembers a refusal even after it has admitted the upgraded server.
+    const isRefused = (id: string): boolean =>
+      lookup.byId(id)?.status !== "alive" && pool.refusalAsOldOf(id) !== undefined;
     // A peer that responds, and that the pool has not met yet, may have been upgraded.
-    const peer = peers.find(({ id }) => isSilent(id) || pool.refusalAsOldOf(id) !== undefined);
+    const peer = peers.find(({ id }) => isSilent(id) || isRefused(id));
     if (peer === undefined) return;
 
     const voters = consensus.members.filter(({ id, isVoter }) => isVoter && id !== peer.id);
-    const usable = voters.filter(
-      ({ id }) => id === nodeId || (!isSilent(id) && pool.refusalAsOldOf(id) === undefined),
-    );
+    const usable = voters.filter(({ id }) => id === nodeId || !(isSilent(id) || isRefused(id)));
     if (usable.length > voters.length / 2) {
       logger.warn("Removing an old server from the Raft peers", { problem: peer.problem });
       await consensus.change({ kind: "remove", id: peer.id });

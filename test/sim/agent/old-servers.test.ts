@@ -155,6 +155,25 @@ test("a leader that has run for a while removes a running old peer that it does 
   expect([s1.isUp, s2.isUp, (await peersOf(s1)).length]).toEqual([true, true, 2]);
 });
 
+test("a leader counts on a peer that it refused before that peer's upgrade", async () => {
+  await using world = await stoppedCluster();
+  const { s1, s2 } = world;
+  await startAll(world, s1);
+  await world.clock.run(70_000);
+  world.old.add("s2");
+  await startAll(world, s2);
+  await world.clock.run(1000);
+  expect(hasLogged(s1, refusalOf("s2"))).toBe(true);
+
+  world.old.clear();
+  await world.restart(s2);
+  const leader = await world.leader([s1, s2]);
+  if (leader === s2) await s2.json(`POST /v1/operator/raft/transfer-leader?id=${s1.nodeId}`);
+  await world.clock.run(20_000);
+  expect(s1.exitMessage).toBeUndefined();
+  expect(await peersOf(s1)).toHaveLength(2);
+});
+
 test("a server without a leader stops beside a peer that its data directory knows as old", async () => {
   await using world = await stoppedCluster("1.16.4");
   const { s1, s3 } = world;

@@ -46,7 +46,6 @@ export function* applyLegacyIntention(
 export function applyIntentionOfTxn(tx: WriteTx, request: OpaqueRecord): void {
   const intention = getRecord(request, "Intention");
   const op = getText(request, "Op");
-  if (!OPS.has(op)) throw refused(`unknown Intention op "${op}"`);
   if (op === "delete") tx.deleteOpaque("intentions", foldCase(getText(intention, "ID")));
   else putIntention(tx, intention);
 }

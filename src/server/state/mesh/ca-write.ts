@@ -1,6 +1,6 @@
 /** Log commands 13 ConnectCA and 21 ConnectCALeaf (Consul: agent/consul/state/connect_ca.go). */
 import { refused } from "../../../errors/index.ts";
-import { type OpaqueRecord } from "../../../model/index.ts";
+import type { OpaqueRecord } from "../../../model/index.ts";
 import { hasLegacyKey } from "../legacy/ca-key.ts";
 import { getIndex, getRecord, getRecords, getText } from "../opaque-record.ts";
 import { CA_CONFIG_KEY, indexRow } from "../tables.ts";

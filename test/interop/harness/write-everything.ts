@@ -108,7 +108,8 @@ async function writeCatalog(target: WriteTarget): Promise<void> {
           Status: "critical",
           ServiceID: "db1",
           Definition: {
-            HTTP: "http://10.9.8.8/health",
+            // A Rollcall leader runs the checks of an external node, so the target is on loopback.
+            HTTP: "http://127.0.0.1:9/health",
             Header: { "X-Of": ["a", "b"] },
             Method: "GET",
             Interval: "10s",

@@ -1,6 +1,11 @@
 /** The verdicts on other datacenters, on peers, and on the replication between datacenters. */
 import { classifyError } from "../errors/index.ts";
-import type { ACLReplicationStatus, KvReplicationState, Peering } from "@rollcall/client";
+import type {
+  ACLReplicationStatus,
+  KvReplicationState,
+  Peering,
+  ServiceNode,
+} from "@rollcall/client";
 
 /** A verdict on a connection or a replication, with the text that explains it. */
 export interface LinkVerdict {
@@ -72,6 +77,25 @@ export function aclReplicationVerdict(
   return status.Running && successMs > 0
     ? { level: "ok", text: `${datacenter} replicates ${subject}` }
     : { level: "unknown", text: `${datacenter} has not replicated ${subject} yet` };
+}
+
+/**
+ * Returns the verdict on a datacenter whose servers cannot copy intentions, or undefined if they
+ * can. Servers before Consul 1.9 fail at the first intention that has no ID.
+ */
+export function oldServersVerdict(
+  datacenter: string,
+  servers: readonly ServiceNode[],
+): LinkVerdict | undefined {
+  const old = servers.filter(({ ServiceMeta }) =>
+    /^1\.[0-8]\./.test(ServiceMeta?.["version"] ?? ""),
+  );
+  if (old.length === 0) return undefined;
+  const names = old.map(({ Node }) => Node).join(", ");
+  return {
+    level: "warning",
+    text: `${datacenter} may not replicate intentions, so a new deny may have no effect there. Upgrade these servers to Consul 1.16: ${names}`,
+  };
 }
 
 /** The lag from which a replication counts as behind. */

@@ -9,6 +9,7 @@ import type {
   Peering,
   ServerReport,
   ServerReports,
+  ServiceNode,
   StorageUsage,
 } from "@rollcall/client";
 import type { ErrorReason } from "../errors/index.ts";
@@ -50,7 +51,13 @@ export interface DatacenterFacts {
   readonly leader: Fact<string>;
   readonly acls: Fact<ACLReplicationStatus>;
   readonly replications: Fact<readonly KvReplicationState[] | null>;
+  /** Its servers, if its leader runs Consul, which reports no replication of intentions. */
+  readonly consulServers?: readonly ServiceNode[];
 }
+
+/** Whether the agent or the server does not have the endpoint, as is the case with Consul. */
+export const isUnsupported = (fact: Fact<unknown>): boolean =>
+  fact.error !== undefined && (fact.httpStatus === 404 || fact.reason === "method-unknown");
 
 /** The error of a fact that was not read, and the doubt about the checks, without a leader. */
 export const NEEDS_LEADER = "Without a leader, the current state is unknown";

@@ -5,11 +5,12 @@
 import {
   aclReplicationVerdict,
   datacenterVerdict,
+  oldServersVerdict,
   peerVerdict,
   replicationVerdict,
   type LinkVerdict,
 } from "./datacenters.ts";
-import type { DatacenterFacts, Fact, FactError, Facts } from "./facts.ts";
+import { isUnsupported, type DatacenterFacts, type FactError, type Facts } from "./facts.ts";
 import {
   gone,
   problem,
@@ -36,10 +37,6 @@ const unreadList = (topic: string, { health }: Facts, list: FactError): Findings
   ...unread(topic, list),
   isOmitted: health.error !== undefined,
 });
-
-/** Whether the agent or the server does not have the endpoint, as is the case with Consul. */
-const isUnsupported = (fact: Fact<unknown>): boolean =>
-  fact.error !== undefined && (fact.httpStatus === 404 || fact.reason === "method-unknown");
 
 const toProblems = (id: string, verdict: LinkVerdict | undefined, runbook: string): Problem[] => {
   if (verdict === undefined) return [];
@@ -142,8 +139,14 @@ const reportsOnlyAcls = ({ replications }: DatacenterFacts): boolean =>
   isUnsupported(replications) ||
   (replications.error !== undefined && replications.httpStatus === 403);
 
-function verdictsOf({ name, acls, replications }: DatacenterFacts, nowWallMs: number): Problem[] {
+function verdictsOf(datacenter: DatacenterFacts, nowWallMs: number): Problem[] {
+  const { name, acls, replications, consulServers = [] } = datacenter;
   return [
+    ...toProblems(
+      `replication:old-servers/${name}`,
+      oldServersVerdict(name, consulServers),
+      "docs/migrate/moving-from-consul.md#versions",
+    ),
     ...toProblems(
       `replication:acls/${name}`,
       acls.value && aclReplicationVerdict(name, acls.value),

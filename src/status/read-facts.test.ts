@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { simPlatform } from "../platform/sim/index.ts";
+import { judgeReplication } from "./link-topics.ts";
 import { FactReader, type FactRequest } from "./read-facts.ts";
 
 /** A federation in which `dc2` never responds. */
@@ -43,4 +44,27 @@ test("returns the same catalog until it changes", async () => {
 
   responses["/v1/internal/ui/summary"] = { Services: [{ Name: "shop" }] };
   expect((await readCatalog())?.Services).toEqual([{ Name: "shop" }]);
+});
+
+test.for([
+  ["1.8.7", [expect.stringMatching(/^dc2 may not replicate intentions.* Consul 1.16: b$/)]],
+  ["1.9.0", []],
+  ["1.16.4", []],
+] as const)("judges the replication into a datacenter of Consul %s", async ([version, texts]) => {
+  const { clock } = simPlatform({ seed: 1 });
+  const responses: Record<string, unknown> = {
+    "/v1/status/leader": "10.0.0.1:8300",
+    "/v1/agent/members": [],
+    "/v1/catalog/datacenters": ["dc1", "dc2"],
+    "/v1/operator/replication": [],
+    "/v1/catalog/service/consul": [{ Node: "b", ServiceMeta: { version } }],
+  };
+  const get = async ({ path, query }: FactRequest) => {
+    const isConsul = query.some(([, value]) => value === "dc2");
+    const status = isConsul && path === "/v1/operator/replication" ? 404 : 200;
+    return { status, body: JSON.stringify(responses[path] ?? {}), headers: new Map() };
+  };
+  const reader = new FactReader({ get, clock, isAnonymous: false });
+  const facts = await clock.until(reader.read({ timeoutMs: 5000 }).complete);
+  expect(judgeReplication(facts)?.Problems.map(({ Text }) => Text)).toEqual(texts);
 });

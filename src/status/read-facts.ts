@@ -10,10 +10,17 @@ import type {
   OperatorHealthReply,
   Peering,
   ServerReports,
+  ServiceNode,
   StorageUsage,
 } from "@rollcall/client";
 import { classifyError } from "../errors/index.ts";
-import { NEEDS_LEADER, type DatacenterFacts, type Fact, type Facts } from "./facts.ts";
+import {
+  isUnsupported,
+  NEEDS_LEADER,
+  type DatacenterFacts,
+  type Fact,
+  type Facts,
+} from "./facts.ts";
 
 /** A request for the HTTP API, with the method GET. */
 export interface FactRequest {
@@ -284,12 +291,15 @@ async function readDatacenter(
   }: Readonly<{ dc: string; leader: Promise<Fact<string>>; hasAcls: boolean }>,
 ): Promise<DatacenterFacts> {
   const readFromLeader = <T>(path: string) => ifLeader(leader, () => read<T>(path, { dc }));
-  return {
+  const facts: DatacenterFacts = {
     name: dc,
     leader: await leader,
     acls: hasAcls ? await readFromLeader("acl/replication") : ACLS_DISABLED,
     replications: await readFromLeader("operator/replication"),
   };
+  if (!isUnsupported(facts.replications)) return facts;
+  const servers = await readFromLeader<readonly ServiceNode[]>("catalog/service/consul");
+  return { ...facts, consulServers: servers.value ?? [] };
 }
 
 /** Removes the facts that describe the agent's datacenter, if the caller asks about another. */

@@ -13,6 +13,7 @@
  * previous one allows. A cluster that already uses TLS gets only the certificates, with which it
  * replaces its authority.
  */
+import { isSupportedConsul } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
@@ -44,7 +45,7 @@ const IN_ALL_CERTIFICATES: ReadonlySet<string> = new Set(["localhost", "127.0.0.
 /**
  * Reads what the files depend on from the agent of the command line.
  *
- * @throws {Failure} if it does not respond
+ * @throws {Failure} if it does not respond, or is too old
  */
 export async function readExistingCluster(context: CommandContext): Promise<ExistingCluster> {
   using api = await createApiClient(context);
@@ -53,6 +54,12 @@ export async function readExistingCluster(context: CommandContext): Promise<Exis
     errorPrefix,
     api.call("GET /v1/agent/self"),
   );
+  // An older agent reports its TLS settings in other fields, so the steps would turn TLS off.
+  if (!isSupportedConsul(Config.Version.split(".", 2).join("."))) {
+    throw new Failure(
+      `The agent runs Consul ${Config.Version}. Point -http-addr at Rollcall or Consul 1.16.`,
+    );
+  }
   const datacenters = await prefixErrors(errorPrefix, api.call("GET /v1/catalog/datacenters"));
   if (datacenters !== null && datacenters.length > 1) {
     throw new Failure(

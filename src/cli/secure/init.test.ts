@@ -63,9 +63,10 @@ function initExisting(
   encrypted: "true" | "false",
   datacenters: readonly string[] = ["eu"],
   tls: object = {},
+  Version = "1.16.4+ent",
 ) {
   const self = {
-    Config: { Datacenter: "eu", NodeName: "a" },
+    Config: { Datacenter: "eu", NodeName: "a", Version },
     DebugConfig: { DNSDomain: "corp.", ...tls },
     Stats: { serf_lan: { encrypted } },
   };
@@ -154,4 +155,10 @@ test("refuses an existing cluster with several datacenters, and addresses of ser
     "The cluster has several datacenters (eu, us)",
   );
   expect((await init("-existing", "10.0.0.1")).stderr).toContain("omit their addresses");
+});
+
+test("writes no steps that turn TLS off, if the agent is too old to say that it is on", async () => {
+  const result = await initExisting("true", ["eu"], { VerifyOutgoing: true }, "1.11.2");
+  expect(result).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("Consul 1.11.2") });
+  expect(await result.disk.read("/out/step-1.hcl")).toBeUndefined();
 });

@@ -267,3 +267,12 @@ test("still prints the instances if the queries cannot be listed", async () => {
   expect(await fixture.platform.clock.until(command.exitCode)).toBe(0);
   expect(command.stdout()).toMatch(/^Instance .*Unknown: no response within 5s\n$/s);
 });
+
+test("reports the error of the summary without waiting for further requests", async () => {
+  const { stderr, requests } = await runScripted({
+    args: ["health"],
+    responses: [{ status: 500, body: "No cluster leader" }],
+  });
+  expect(stderr).toContain("500 (No cluster leader)");
+  expect(requests).toHaveLength(1);
+});

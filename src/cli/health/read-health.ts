@@ -70,10 +70,11 @@ async function readServices(request: HealthRequest): Promise<HealthResult> {
   const summary = await apiOf(request).request("GET /v1/internal/ui/summary", {
     query: request.blocking,
   });
+  const catalog = summary.json();
   const faults = await readFaults(request);
   const services = await readServicesOn(request, [...faults.unsynced.keys()]);
 
-  const { all } = overviewOf(summary.json(), { ...faults, services });
+  const { all } = overviewOf(catalog, { ...faults, services });
   const Services = [...all.values()].toSorted(worstFirst).map((health) => ({
     Name: health.name,
     Status: health.status,

@@ -5,6 +5,7 @@ import type { CertificateFault } from "../../agent/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import {
   isAtLeast,
+  isSupportedConsul,
   type ConfigEntryKind,
   type ConfigEntryOf,
   type NodeService,
@@ -88,7 +89,7 @@ export function olderVersions({ cluster, snapshot }: Facts, kind: "servers" | "c
     !isRollcall && isServer === (kind === "servers") ? version : [],
   );
   return (ofAgents ?? (kind === "servers" ? [...snapshot.serverVersions] : []))
-    .filter((one) => !isAtLeast(one, "1.16.0"))
+    .filter((one) => !isSupportedConsul(one))
     .map((version) => `Consul ${version}`);
 }
 

@@ -1,5 +1,5 @@
 /** `rollcall migrate compare`: asks Consul and a private copy of its data the same questions. */
-import { isAtLeast } from "../../../model/index.ts";
+import { isSupportedConsul } from "../../../model/index.ts";
 import { ApiClient } from "../../api/api-client.ts";
 import { readApiConfig } from "../../api/api-config.ts";
 import { clientFlags } from "../../base/client-flags.ts";
@@ -71,7 +71,7 @@ Usage: rollcall migrate compare [options] [FILE_OR_DIRECTORY...]
     using api = new ApiClient({ ...config, headers }, platform, context.setAdvice);
 
     const live = await connectLiveAgent(context, api, config.remote, rate);
-    if (!isAtLeast(versionIn(live.version), "1.16.0")) {
+    if (!isSupportedConsul(versionIn(live.version))) {
       context.stderr(
         "Rollcall has Consul 1.16's API, so expect differences from older versions.\n",
       );

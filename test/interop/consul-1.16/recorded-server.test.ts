@@ -50,7 +50,8 @@ test("a server returns the lists of Consul 1.16.4 from its data directory", asyn
   const dataDirectory = createDirectory();
   await runOrThrow(["tar", "-xzf", ARCHIVE, "-C", dataDirectory]);
   const recorded = JSON.parse(readFileSync(join(dataDirectory, LISTS), "utf8")) as object;
-  await using server = startServer({ dataDirectory });
+  // The recording has an external node, whose check must not leave this machine.
+  await using server = startServer({ dataDirectory, flags: ["-hcl=external_check_targets = []"] });
   await expect
     .poll(() => readEveryList(server), { interval: 500 })
     .toEqual({ ...recorded, [AGING]: expect.any(Object) });

@@ -21,9 +21,10 @@ Usage: rollcall snapshot decode FILE
     const piped: Uint8Array[] = [];
     if (file.sizeBytes === 0) for await (const slice of slicesOfFile(file)) piped.push(slice);
     const read = () => (file.sizeBytes === 0 ? piped : slicesOfFile(file));
-    const meta = await prefixErrors(READ_ERROR, verifySnapshot(read()));
+    const { clock } = context.platform;
+    const meta = await prefixErrors(READ_ERROR, verifySnapshot(clock, read()));
     context.stdout(`{"Data":${JSON.stringify(meta)},"Type":"SnapshotHeader"}\n`);
-    await readSnapshot(read(), (record) => {
+    await readSnapshot(clock, read(), (record) => {
       context.stdout(`{"Data":${record.toJson()},"Type":"${record.type}"}\n`);
     });
     return 0;

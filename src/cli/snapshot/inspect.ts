@@ -36,10 +36,11 @@ Usage: rollcall snapshot inspect [options] FILE
     const depth = flags.has("kvdepth") ? flags.int("kvdepth") : KV_DEPTH;
     const byType = new SizeTable();
     const byKey = new SizeTable();
+    const { clock } = context.platform;
     await using file = await openSnapshotFile(context);
     using progress = new Progress(context, "Reading the snapshot");
     const slices = progress.track("Reading the snapshot", slicesOfFile(file), file.sizeBytes);
-    const { ID, Size, Index, Term, Version } = await readSnapshot(slices, (record) => {
+    const { ID, Size, Index, Term, Version } = await readSnapshot(clock, slices, (record) => {
       const { type, key, sizeBytes } = record;
       byType.add(type, sizeBytes);
       if (key === undefined || !flags.bool("kvdetails")) return;

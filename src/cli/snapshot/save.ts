@@ -42,7 +42,10 @@ Usage: rollcall snapshot save [options] FILE
     let index = 0;
     const slices = progress.track("Saving the snapshot", archive);
     const writing = replaceWithSlices(platform, file, slices, async (written) => {
-      const verifying = verifySnapshot(progress.track("Verifying the snapshot", written));
+      const verifying = verifySnapshot(
+        platform.clock,
+        progress.track("Verifying the snapshot", written),
+      );
       index = (await prefixErrors("Error verifying snapshot file", verifying)).Index;
     });
     await prefixErrors("Error writing snapshot file", writing);

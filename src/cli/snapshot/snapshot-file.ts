@@ -2,7 +2,7 @@
  * The file that the snapshot commands name. They read it in slices, because they often share the
  * memory limit of a server.
  */
-import type { DiskFile } from "../../platform/index.ts";
+import type { Clock, DiskFile } from "../../platform/index.ts";
 import { readArchive } from "../../server/snapshot/index.ts";
 import { snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
 import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
@@ -39,8 +39,8 @@ export function openSnapshotFile({ args, platform }: CommandContext): Promise<Di
  *
  * @throws {RollcallError} if the archive is incomplete or a checksum is wrong
  */
-export function verifySnapshot(archive: Archive): Promise<SnapshotMeta> {
-  return readArchive(archive, { write: () => Promise.resolve() });
+export function verifySnapshot(clock: Clock, archive: Archive): Promise<SnapshotMeta> {
+  return readArchive(archive, { write: () => Promise.resolve() }, clock);
 }
 
 /**
@@ -49,6 +49,7 @@ export function verifySnapshot(archive: Archive): Promise<SnapshotMeta> {
  * @throws {Failure} if the archive is invalid
  */
 export async function readSnapshot(
+  clock: Clock,
   archive: Archive,
   visit: (record: SnapshotRecord) => void,
 ): Promise<SnapshotMeta> {
@@ -69,7 +70,7 @@ export async function readSnapshot(
     records.end();
   };
 
-  const meta = await prefixErrors(READ_ERROR, readArchive(archive, { write }));
+  const meta = await prefixErrors(READ_ERROR, readArchive(archive, { write }, clock));
   await prefixErrors("Error extracting snapshot data", finish());
   return meta;
 }

@@ -6,6 +6,7 @@ import { dirname, join, relative } from "node:path";
 import { expect } from "vitest";
 import { simWorld, type SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 import { runCli, type Child, type ChildEnd, type ChildRequest } from "../../../src/cli/index.ts";
+import { COMMANDS } from "../../../src/cli/registry.ts";
 import { createTestHost } from "../../../src/cli/testkit.ts";
 import { readStream } from "../../../src/http/testkit.ts";
 import type { SimPlatform } from "../../../src/platform/sim/index.ts";
@@ -55,6 +56,8 @@ export class Replay implements AsyncDisposable {
   /** @throws if a step has another result than the recorded one */
   async run(): Promise<void> {
     const { clock } = this.#world;
+    // Otherwise, the speed of the machine decides how much virtual time a command's import takes.
+    await Promise.all(Object.values(COMMANDS).map((row) => row.load()));
     await clock.until(writeFiles(this.#world, this.#golden));
     clock.jumpWall(this.#golden.wallMs - clock.wallMs());
     this.#trackReads();

@@ -56,7 +56,7 @@ async function startWith(damage: Damage, file: RaftFile): Promise<boolean> {
   server.start({ dataDirectory });
   await eventually(
     "a leader or a refusal",
-    async () => (server.isRunning ? await server.fetchLeader() : server.output),
+    async () => (server.isRunning ? await server.fetchLeader().catch(() => "") : server.output),
     (text) => (server.isRunning ? text !== "" : text.includes("[ERROR]")),
   );
   return server.isRunning;
@@ -114,7 +114,7 @@ test("refuses a truncated log also after a cleanup tool has deleted all temporar
   other.start();
   const outcome = await eventually(
     "a leader or a refusal",
-    async () => (other.isRunning ? await other.fetchLeader() : other.output),
+    async () => (other.isRunning ? await other.fetchLeader().catch(() => "") : other.output),
     (text) => (other.isRunning ? text !== "" : text.includes("[ERROR]")),
   );
   expect(outcome).toContain("the log is corrupt from entry");

@@ -59,18 +59,22 @@ function contentOf(call: RecordedCall, body: Uint8Array): unknown {
 
 const isContainer = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !(value instanceof Uint8Array);
-const isEmpty = (value: unknown): boolean =>
-  isContainer(value) ? Object.values(value).every(isEmpty) : !value;
+/** The structs that we omit or add as a whole. */
+const STRUCTS = /\.(AccessLogs|Source|TransparentProxy)$/;
+/** Whether a value is Go's zero value. A list or a map with an empty element is not. */
+const isEmpty = (value: unknown, path: string): boolean =>
+  isContainer(value) ? Object.values(value).every((part) => !part && STRUCTS.test(path)) : !value;
 
 /**
  * Returns the paths at which our encoding differs from Consul's, in a value or in its type. We may
  * omit an empty field, because Consul reads that as the same value.
  */
 function differences(consul: unknown, own: unknown, path = ""): string[] {
-  if (own === undefined && isEmpty(consul)) return [];
+  const isField = /\.[A-Z]\w*$/.test(path);
+  if (own === undefined && isField && isEmpty(consul, path)) return [];
   if (!isContainer(consul) || !isContainer(own) || Array.isArray(consul) !== Array.isArray(own)) {
     if (isDeepStrictEqual(consul, own)) return [];
-    return [consul === undefined && isEmpty(own) ? `${path} is added` : `${path} differs`];
+    return [consul === undefined && isEmpty(own, path) ? `${path} is added` : `${path} differs`];
   }
   const keys = new Set([...Object.keys(consul), ...Object.keys(own)]);
   return [...keys].flatMap((key) => differences(consul[key], own[key], `${path}.${key}`));

@@ -1,6 +1,8 @@
 /**
  * Every verb of a transaction has the same effect on all servers, whether they run Consul, this
  * version or the previous release.
+ *
+ * @module-tag ci
  */
 import { expect, test } from "vitest";
 import { buildPreviousRelease } from "../../cluster/previous-release.ts";
@@ -89,7 +91,7 @@ for (const [name, tag] of [
 ] as const) {
   test(
     `a follower that runs ${name} has every transaction that this version acknowledges`,
-    { tags: ["ci", tag] },
+    { tags: [tag] },
     async () => {
       const follower = name === "Consul" ? CONSUL : { command: [await buildPreviousRelease()] };
       const servers = [{ name: "new" }, follower];

@@ -208,8 +208,12 @@ export const PART_ROWS: readonly Row[] = [
   },
 ];
 
-/** Every part runs on the release of Node that this file pins. */
-const COMMON_SUBJECTS = ["scripts/build/node-hashes.txt"];
+/** Every part runs on the pinned release of Node, and uses a harness. */
+const COMMON_SUBJECTS = [
+  "scripts/build/node-hashes.txt",
+  "test/interop/harness/",
+  "test/sim/harness/",
+];
 
 const startsWithAny = (path: string, prefixes: readonly string[]): boolean =>
   prefixes.some((prefix) => path.startsWith(prefix));

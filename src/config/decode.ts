@@ -6,6 +6,7 @@
  * this item, since HCL blocks are lists. Keys are case-insensitive. Unknown keys are collected, so
  * that `unknownKeysError` can report all of them at once.
  */
+import { countEdits } from "../collections/index.ts";
 import { formatErrorList, invalidConfig, type RollcallError } from "../errors/index.ts";
 import {
   goKindOf,
@@ -242,7 +243,7 @@ export function suggest(name: string, known: readonly string[]): string | undefi
   const allowed = Math.max(1, Math.floor(wanted.length / 3));
   let best: { name: string; distance: number } | undefined;
   for (const candidate of known) {
-    const distance = editDistance(wanted, simplify(candidate));
+    const distance = countEdits(wanted, simplify(candidate));
     if (distance <= allowed && (best === undefined || distance < best.distance)) {
       best = { name: candidate, distance };
     }
@@ -255,17 +256,3 @@ export function suggest(name: string, known: readonly string[]): string | undefi
  * are equal.
  */
 const simplify = (name: string): string => name.toLowerCase().replaceAll(/[^a-z0-9]/g, "");
-
-/** Returns the Levenshtein distance. */
-function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const replace = (previous[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      row.push(Math.min(replace, (previous[j] ?? 0) + 1, (row[j - 1] ?? 0) + 1));
-    }
-    previous = row;
-  }
-  return previous[b.length] ?? 0;
-}

@@ -17,7 +17,7 @@ import {
 } from "../model/index.ts";
 import { anyMap, listOf, mapOf, struct, type Shape, type StructShape } from "./decode.ts";
 import { parseDurationSetting } from "./durations.ts";
-import { plainMap, type Plain, type PlainMap } from "../encoding/hcl/index.ts";
+import { isPlainMap, plainMap, type Plain, type PlainMap } from "../encoding/hcl/index.ts";
 
 /** The aliases are the names of the HTTP API that Consul also accepts in files. */
 export const checkShape: StructShape = struct(
@@ -192,22 +192,20 @@ export const textOf = (value: Plain | undefined): string =>
   typeof value === "string" ? value : "";
 const intOf = (value: Plain | undefined): number => (typeof value === "number" ? value : 0);
 const flag = (value: Plain | undefined): boolean => value === true;
-const isMap = (value: Plain | undefined): value is PlainMap =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
-const map = (value: Plain | undefined): PlainMap => (isMap(value) ? value : plainMap([]));
+const map = (value: Plain | undefined): PlainMap => (isPlainMap(value) ? value : plainMap([]));
 const list = (value: Plain | undefined): readonly Plain[] =>
   Array.isArray(value) ? (value as readonly Plain[]) : [];
 const texts = (value: Plain | undefined): readonly string[] | null =>
   value === undefined || value === null ? null : list(value).map(textOf);
 const mapOrNull = (value: Plain | undefined): Readonly<Record<string, unknown>> | null =>
-  isMap(value) ? value : null;
+  isPlainMap(value) ? value : null;
 /** Converts each block of a list. Returns null if the list is not set. */
 const blocks = <T>(value: Plain | undefined, convert: (block: PlainMap) => T): T[] | null =>
   value === undefined ? null : list(value).map((item) => convert(map(item)));
 const mapped = <T>(
   value: Plain | undefined,
   each: (item: Plain) => T,
-): Readonly<Record<string, T>> | null => (isMap(value) ? mapValues(value, each) : null);
+): Readonly<Record<string, T>> | null => (isPlainMap(value) ? mapValues(value, each) : null);
 
 export function checkDefinition(block: PlainMap, findings: Diagnostics): CheckDefinition {
   const duration = (key: string): number =>
@@ -267,10 +265,10 @@ export function serviceDefinition(block: PlainMap, findings: Diagnostics): Servi
   const sidecar = connect["sidecar_service"];
   const definition: ServiceDefinition = {
     ...serviceFieldsOf(block, findings),
-    Connect: isMap(block["connect"])
+    Connect: isPlainMap(block["connect"])
       ? {
           Native: flag(connect["native"]),
-          SidecarService: isMap(sidecar) ? sidecarService(sidecar, findings) : null,
+          SidecarService: isPlainMap(sidecar) ? sidecarService(sidecar, findings) : null,
         }
       : null,
   };
@@ -284,7 +282,7 @@ function sidecarService(block: PlainMap, findings: Diagnostics): SidecarService 
   const connect = map(block["connect"]);
   return {
     ...serviceFieldsOf(block, findings),
-    Connect: isMap(block["connect"])
+    Connect: isPlainMap(block["connect"])
       ? { Native: flag(connect["native"]), SidecarService: connect["sidecar_service"] ?? null }
       : null,
   };
@@ -314,7 +312,7 @@ function serviceFieldsOf(
       Default: flag(port["default"]),
     })),
     SocketPath: textOf(block["socket_path"]),
-    Check: isMap(block["check"]) ? checkDefinition(block["check"], findings) : null,
+    Check: isPlainMap(block["check"]) ? checkDefinition(block["check"], findings) : null,
     Checks: blocks(block["checks"], (check) => checkDefinition(check, findings)),
     Weights: {
       Passing: weights["passing"] === undefined ? 1 : intOf(weights["passing"]),
@@ -322,8 +320,8 @@ function serviceFieldsOf(
     },
     Token: textOf(block["token"]),
     EnableTagOverride: flag(block["enable_tag_override"]),
-    Proxy: isMap(block["proxy"]) ? proxyConfig(block["proxy"]) : null,
-    Locality: isMap(locality)
+    Proxy: isPlainMap(block["proxy"]) ? proxyConfig(block["proxy"]) : null,
+    Locality: isPlainMap(locality)
       ? { Region: textOf(locality["region"]), Zone: textOf(locality["zone"]) }
       : null,
     AI: null,

@@ -2,12 +2,12 @@
  * Derives the settings of the audit log from `audit.*`, whose keys are those of Consul Enterprise.
  */
 import { goQuote } from "../encoding/go/index.ts";
-import type { Plain, PlainMap } from "../encoding/hcl/index.ts";
+import { isPlainMap, type Plain, type PlainMap } from "../encoding/hcl/index.ts";
 import type { Diagnostics } from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
 import { AUDIT_SINK_FIELDS } from "./keys/block-fields.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
-import { isPlainMap, type Settings } from "./settings.ts";
+import type { Settings } from "./settings.ts";
 
 type Sink = RuntimeConfig["audit"]["sinks"][number];
 

@@ -4,6 +4,7 @@
  */
 import { mapValues } from "../collections/index.ts";
 import { goQuote, PORT_MAX, SECOND } from "../encoding/go/index.ts";
+import { isPlainMap } from "../encoding/hcl/index.ts";
 import type { CheckDefinition, KvReplication, ServiceDefinition } from "../model/index.ts";
 import type { Platform } from "../platform/index.ts";
 import { AddressSettings, type TemplateExpander } from "./address-settings.ts";
@@ -32,7 +33,7 @@ import {
   type LoadedConfig,
   type RuntimeConfig,
 } from "./runtime-config.ts";
-import { formatSettings, isPlainMap, type Settings } from "./settings.ts";
+import { formatSettings, type Settings } from "./settings.ts";
 
 export interface DeriveInput {
   readonly settings: Settings;

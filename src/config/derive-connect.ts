@@ -1,7 +1,8 @@
 /** Derives the settings of the service mesh from `connect.*`. */
+import { isPlainMap } from "../encoding/hcl/index.ts";
 import { BUILT_IN_CA_FIELDS, CA_FIELDS, VAULT_CA_FIELDS } from "./keys/block-fields.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
-import { isPlainMap, type Settings } from "./settings.ts";
+import type { Settings } from "./settings.ts";
 
 /**
  * The settings of `connect.ca_config` by provider, with their names in the API. Files can also have

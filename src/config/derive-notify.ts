@@ -4,10 +4,11 @@
  */
 import { mapValues } from "../collections/index.ts";
 import { goQuote } from "../encoding/go/index.ts";
+import { isPlainMap } from "../encoding/hcl/index.ts";
 import type { Diagnostics } from "./definitions.ts";
 import { parseDurationSetting, toMs } from "./durations.ts";
 import type { NotifyConfig, ReceiverConfig } from "./runtime-config.ts";
-import { isPlainMap, type Settings } from "./settings.ts";
+import type { Settings } from "./settings.ts";
 
 /** A block whose types `receiverShape` has checked. */
 interface ReceiverBlock {

@@ -1,9 +1,9 @@
 /** The settings of the web UI, and of the proxy through which it reads metrics. */
 import { goQuote } from "../encoding/go/index.ts";
-import type { Plain } from "../encoding/hcl/index.ts";
+import { isPlainMap, type Plain } from "../encoding/hcl/index.ts";
 import type { Diagnostics } from "./definitions.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
-import { isPlainMap, type Settings } from "./settings.ts";
+import type { Settings } from "./settings.ts";
 
 type MetricsProxy = RuntimeConfig["ui"]["metricsProxy"];
 

@@ -19,10 +19,10 @@ import { deriveConfig } from "./derive-config.ts";
 import { parseFlags, type Flags } from "./flags.ts";
 import { unusedKeyWarnings } from "./keys-without-effect.ts";
 import type { LoadedConfig } from "./runtime-config.ts";
-import { isPlainMap, mergeFragments, type Fragment, type Settings } from "./settings.ts";
+import { mergeFragments, type Fragment, type Settings } from "./settings.ts";
 import { parseFragment, readPaths, type Format } from "./sources.ts";
 import { findConfigError } from "./validations.ts";
-import { plainMap, type Plain } from "../encoding/hcl/index.ts";
+import { isPlainMap, plainMap, type Plain } from "../encoding/hcl/index.ts";
 
 export type ConfigPlatform = Pick<Platform, "disk" | "network" | "host">;
 

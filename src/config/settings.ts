@@ -8,7 +8,7 @@ import { mapValues } from "../collections/index.ts";
 import { formatDuration, parseDuration } from "../encoding/go/index.ts";
 import type { KeyRow } from "./keys/key-row.ts";
 import { KEYS, keyRow } from "./keys/table.ts";
-import { plainMap, type Plain, type PlainMap } from "../encoding/hcl/index.ts";
+import { isPlainMap, plainMap, type Plain, type PlainMap } from "../encoding/hcl/index.ts";
 
 /** The settings of one source: a file, the flags or an `-hcl` fragment. */
 export interface Fragment {
@@ -42,8 +42,6 @@ const RENAMED = [
     .map((key) => `tls.defaults.${key} ${key}`),
 ].map((names) => names.split(" "));
 
-export const isPlainMap = (value: Plain | undefined): value is PlainMap =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 const isPlainList = (value: Plain | undefined): value is readonly Plain[] => Array.isArray(value);
 
 /** Converts a nested document to dotted keys. */

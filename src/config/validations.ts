@@ -2,6 +2,7 @@
  * Validates the whole configuration with Consul's error texts. Only the first error is reported,
  * like in Consul.
  */
+import { isPlainMap } from "../encoding/hcl/index.ts";
 import { formatErrorList, messageOf } from "../errors/index.ts";
 import { goQuote } from "../encoding/go/index.ts";
 import {
@@ -18,7 +19,7 @@ import { wantsGrpcTls } from "./derive-tls.ts";
 import { isAnyAddress, isCidr, isIp } from "./ip.ts";
 import { findRefusedKeys } from "./keys-without-effect.ts";
 import type { RuntimeConfig } from "./runtime-config.ts";
-import { isPlainMap, type Settings } from "./settings.ts";
+import type { Settings } from "./settings.ts";
 import { syslogFacility } from "./syslog-facility.ts";
 
 /** Returns an error text, or undefined. */

@@ -3,6 +3,7 @@
  * until it exits, so its `kill` event is the only evidence.
  */
 import { parseTime, wallMsOf } from "../../encoding/go/index.ts";
+import { tryParseJson } from "../../encoding/json/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import type { Inspection } from "./container-services.ts";
 
@@ -63,7 +64,7 @@ export class StopSignals {
   }
 
   #record(line: string): void {
-    const { Action, Actor, timeNano } = parseEvent(line) ?? {};
+    const { Action, Actor, timeNano } = (tryParseJson(line) ?? {}) as EngineEvent;
     const signal = signalNumberOf(Actor?.Attributes?.signal);
     if (Action !== "kill" || signal === undefined) return;
     if (typeof Actor?.ID !== "string" || typeof timeNano !== "number") return;
@@ -98,14 +99,6 @@ export class StopSignals {
       const isOld = [...signals.values()].every(({ receivedMs }) => receivedMs < listedMs);
       if (isOld && !running.has(id)) this.#sent.delete(id);
     }
-  }
-}
-
-function parseEvent(line: string): EngineEvent | null {
-  try {
-    return JSON.parse(line) as EngineEvent | null;
-  } catch {
-    return null;
   }
 }
 

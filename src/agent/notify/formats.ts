@@ -3,6 +3,7 @@
  * with status 200. The rows of the chat programs follow the published descriptions of their
  * webhooks. None has been tested against the real program.
  */
+import { tryParseJson } from "../../encoding/json/index.ts";
 import { TOOL_LIMITS } from "../../limits/index.ts";
 import { messageText, NAMED_MAX, shorten } from "./message-text.ts";
 import type { Message } from "./next-message.ts";
@@ -118,11 +119,7 @@ function codedErrorOf(body: string, codeField: string, textField: string): strin
   return typeof text === "string" ? `error ${code}: ${text}` : `error ${code}`;
 }
 
-function fieldsOf(body: string): Readonly<Record<string, unknown>> {
-  try {
-    return { ...(JSON.parse(body) as object) };
-  } catch {
-    // A body that is not JSON, such as the login page of a proxy, has no fields.
-    return {};
-  }
-}
+/** A body that is not JSON, such as the login page of a proxy, has no fields. */
+const fieldsOf = (body: string): Readonly<Record<string, unknown>> => ({
+  ...(tryParseJson(body) as object),
+});

@@ -4,11 +4,11 @@
  * file's keys runs again without that key, until one fails for each key.
  */
 import { afterAll, afterEach, beforeEach, expect, TestRunner, type RunnerTask } from "vitest";
-import type { Plain } from "../../encoding/hcl/index.ts";
+import { isPlainMap, type Plain } from "../../encoding/hcl/index.ts";
 import { pause } from "../../platform/index.ts";
 import { nodePlatform } from "../../platform/node/index.ts";
 import { KEYS } from "../keys/table.ts";
-import { isPlainMap, Settings } from "../settings.ts";
+import { Settings } from "../settings.ts";
 
 export const words = (text: string): readonly string[] => text.trim().split(/\s+/);
 export const below = (parent: string, names: string): readonly string[] =>

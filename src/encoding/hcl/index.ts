@@ -3,6 +3,7 @@ export { parseJson } from "./parse-json.ts";
 export {
   goKindOf,
   goTypeOf,
+  isPlainMap,
   plainMap,
   toPlain,
   type MapValue,

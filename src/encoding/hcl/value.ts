@@ -115,3 +115,6 @@ export function mergeRepeated(old: Value | undefined, value: Value): Value | und
   for (const item of value.items) items.push(item);
   return old;
 }
+
+export const isPlainMap = (value: Plain | undefined): value is PlainMap =>
+  typeof value === "object" && value !== null && !Array.isArray(value);

@@ -389,3 +389,16 @@ function quoteLeadByte(code: number): string {
   if (lead < 0x20 || lead === 0x7f) return `'\\x${lead.toString(16).padStart(2, "0")}'`;
   return `'${character}'`;
 }
+
+/** Parses JSON, and returns undefined if the text is invalid. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text) as unknown;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether a value is an object, and neither a list nor a `JsonNumber`. */
+export const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  isJsonObject(value as JsonValue);

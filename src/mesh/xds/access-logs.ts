@@ -2,6 +2,7 @@
  * Logs of connections and requests, from the `access_logs` block of a proxy (Consul docs: "Access
  * Logs").
  */
+import { tryParseJson } from "../../encoding/json/index.ts";
 import { oncePer } from "../../model/index.ts";
 import { typed, type Message } from "./messages.ts";
 import type { ProxySnapshot } from "./proxy-snapshot.ts";
@@ -65,19 +66,11 @@ function createLog(proxy: Proxy, fields: Message): Message {
   if (!Enabled) return {};
   const isFile = Type === "file" && Path !== "";
   const type = isFile ? TYPES.file : TYPES[Type === "stderr" ? "stderr" : "stdout"];
+  // With an invalid format, the proxy must still get the rest of its configuration.
   const log_format =
     TextFormat === "" || JSONFormat !== ""
-      ? { json_format: JSONFormat === "" ? DEFAULT_FORMAT : parseFormat(JSONFormat) }
+      ? { json_format: tryParseJson(JSONFormat) ?? DEFAULT_FORMAT }
       : { text_format_source: { inline_string: TextFormat.replace(/\n?$/, "\n") } };
   const logger = typed(type, { ...(isFile ? { path: Path } : {}), log_format });
   return { access_log: [{ name: "Consul Listener Log", typed_config: logger, ...fields }] };
-}
-
-function parseFormat(json: string): unknown {
-  try {
-    return JSON.parse(json) as unknown;
-  } catch {
-    // The proxy must still get the rest of its configuration.
-    return DEFAULT_FORMAT;
-  }
 }

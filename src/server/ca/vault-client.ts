@@ -1,4 +1,5 @@
 /** Requests to Vault or OpenBao, with a token that is renewed, or replaced by another login. */
+import { tryParseJson } from "../../encoding/json/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   fetchText,
@@ -239,10 +240,4 @@ export class VaultClient {
   }
 }
 
-function parseObject(text: string): Fields | undefined {
-  try {
-    return (JSON.parse(text) as Fields | null) ?? undefined;
-  } catch {
-    return undefined;
-  }
-}
+const parseObject = (text: string) => (tryParseJson(text) ?? undefined) as Fields | undefined;

@@ -2,10 +2,10 @@
  * The claims of a JSON Web Token (RFC 7519): their types, the rules for their times, and the
  * variables made from them.
  */
+import { isRecord, tryParseJson } from "../../encoding/json/index.ts";
 import { refused } from "../../errors/index.ts";
 import { goQuote, SECOND } from "../../encoding/go/index.ts";
 import type { Identity } from "./auth-method-type.ts";
-import { isRecord, tryParseJson } from "./jws.ts";
 import { mappingsOf, textOf, type Settings } from "./settings.ts";
 
 export interface Claims {

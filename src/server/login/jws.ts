@@ -5,6 +5,7 @@
 import type { CryptoKey, JWSHeaderParameters } from "jose";
 import { JWKSMultipleMatchingKeys } from "jose/errors";
 import { compactVerify } from "jose/jws/compact/verify";
+import { isRecord, tryParseJson } from "../../encoding/json/index.ts";
 import { refused } from "../../errors/index.ts";
 import { onThreads, type Clock } from "../../platform/index.ts";
 
@@ -53,18 +54,6 @@ function decodeBase64Url(text: string): Buffer {
   if (at !== -1) throw refused(`illegal base64 data at input byte ${at}`);
   return Buffer.from(text, "base64url");
 }
-
-/** Parses JSON, and returns undefined if the text is invalid. */
-export function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
-}
-
-export const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Returns whether one of the keys verifies the signature. */
 export async function isSignedBy(clock: Clock, keys: KeySet, jws: Jws): Promise<boolean> {

@@ -8,12 +8,13 @@
 import { createPublicKey, X509Certificate, type KeyObject } from "node:crypto";
 import type { JWK } from "jose";
 import { createLocalJWKSet } from "jose/jwks/local";
+import { isRecord } from "../../encoding/json/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
 import { hasUsableSize } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import type { LoginPlatform } from "./auth-method-type.ts";
-import { isRecord, isSignedBy, type Jws, type KeySet } from "./jws.ts";
+import { isSignedBy, type Jws, type KeySet } from "./jws.ts";
 import {
   CachedDocument,
   ProviderError,

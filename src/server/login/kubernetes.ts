@@ -2,10 +2,11 @@
  * Auth method type `kubernetes`: a login has the token of a service account, which the Kubernetes
  * API reviews.
  */
+import { isRecord } from "../../encoding/json/index.ts";
 import { messageOf, refused } from "../../errors/index.ts";
 import { struct, text } from "../../model/index.ts";
 import type { AuthMethodType, Identity, LoginPlatform } from "./auth-method-type.ts";
-import { isRecord, parseJws } from "./jws.ts";
+import { parseJws } from "./jws.ts";
 import { isCertificate } from "./key-source.ts";
 import { inContext, ProviderError, requestProvider } from "./provider.ts";
 import { textOf, textsOf, type Settings } from "./settings.ts";

@@ -5,10 +5,10 @@
  *
  *     client → /v1/acl/oidc/auth-url → browser → provider → redirect with code and state → client → /v1/acl/oidc/callback
  */
+import { isRecord } from "../../encoding/json/index.ts";
 import { refused } from "../../errors/index.ts";
 import type { AuthMethodType, BrowserLogin, LoginPlatform } from "./auth-method-type.ts";
 import { identityOf, type Claims } from "./claims.ts";
-import { isRecord } from "./jws.ts";
 import {
   algorithmFault,
   caFault,

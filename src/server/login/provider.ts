@@ -2,11 +2,11 @@
  * Requests to identity providers, which may be slow or hostile: every response has a deadline and a
  * size limit.
  */
+import { tryParseJson } from "../../encoding/json/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { fetchText, type TextRequest } from "../../http-client/index.ts";
 import type { Clock, Instant } from "../../platform/index.ts";
 import type { LoginPlatform } from "./auth-method-type.ts";
-import { tryParseJson } from "./jws.ts";
 
 const LIMITS = { timeoutMs: 10_000, bodyMaxBytes: 256 * 1024 };
 const DOCUMENT_MAX_AGE_MS = 5 * 60_000;

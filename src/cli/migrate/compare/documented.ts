@@ -2,9 +2,10 @@
  * Recognizes the mismatches that the table of differences describes. Each rule must be narrow,
  * because a mismatch that it accepts no longer fails the comparison.
  */
+import { isRecord } from "../../../encoding/json/index.ts";
 import type { ReadView } from "../../../server/state/index.ts";
 import type { Answer } from "./ask.ts";
-import { isRecord, type Mismatch } from "./mismatches.ts";
+import type { Mismatch } from "./mismatches.ts";
 import type { Question } from "./questions.ts";
 
 export interface Evidence extends Mismatch {

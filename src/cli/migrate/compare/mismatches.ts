@@ -1,6 +1,6 @@
 /** Finds the places in which two answers differ. */
 import { groupBy } from "../../../collections/index.ts";
-import { JsonNumber } from "../../../encoding/json/index.ts";
+import { isRecord, JsonNumber } from "../../../encoding/json/index.ts";
 import type { Answer } from "./ask.ts";
 import type { Question } from "./questions.ts";
 
@@ -24,12 +24,6 @@ const MAP_ROUTES = /catalog\/services|intentions\/match/;
 const MAPS = /^(Services|Nodes|Targets|Subsets|Failover|\w*Addresses)$/;
 /** Fields in which the user chooses all keys and values, at any depth. */
 export const FREE_FORM = /^(\w*Meta|Config|Arguments|Header|Add|Set)$/;
-
-export const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" &&
-  value !== null &&
-  !Array.isArray(value) &&
-  !(value instanceof JsonNumber);
 
 /** Returns all mismatches. If the status differs, that is the only one. */
 export function findMismatches(question: Question, consul: Answer, rollcall: Answer): Mismatch[] {

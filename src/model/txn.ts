@@ -245,3 +245,11 @@ export function isTxnWrite({ KV, Node, Service, Check }: TxnOp): boolean {
   if (KV !== null) return isKvWrite(KV.Verb);
   return (Node ?? Service ?? Check)?.Verb !== "get";
 }
+
+/** Returns an operation on a key, as a leader proposes it. */
+export const kvTxnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({
+  KV: { Verb, DirEnt, HasEmptyResult: false },
+  Node: null,
+  Service: null,
+  Check: null,
+});

@@ -8,11 +8,11 @@ import {
   isKvWrite,
   keyCutter,
   keyMatcher,
+  kvTxnOp,
   validateUuidPrefix,
   type Command,
   type DirEntry,
   type KvsOp,
-  type TxnOp,
   type TxnResponse,
 } from "../../model/index.ts";
 import type { LockReply, Methods } from "../../rpc/index.ts";
@@ -82,7 +82,7 @@ export const kvHandlers: Handlers<"KVS"> = {
     for (let attempt = 0; attempt < FENCED_ATTEMPTS_MAX; attempt += 1) {
       const lock = context.store.view().key(Lock);
       if (lock === undefined || !context.locks.fences.isCurrent(lock, Fence)) return false;
-      const Ops = [txnOp("check-index", lock), txnOp(Op, DirEnt)];
+      const Ops = [kvTxnOp("check-index", lock), kvTxnOp(Op, DirEnt)];
       const body = { Datacenter: context.datacenter, Ops };
       const value = valueOf(await context.apply({ type: "Txn", body }, { token }));
       const Errors = (value as TxnResponse).Errors ?? [];
@@ -214,13 +214,6 @@ async function acquireLock(
   const body = { Datacenter: context.datacenter, Op: "lock", DirEnt } as const;
   return applyKvs(context, body, token);
 }
-
-const txnOp = (Verb: string, DirEnt: DirEntry): TxnOp => ({
-  KV: { Verb, DirEnt, HasEmptyResult: false },
-  Node: null,
-  Service: null,
-  Check: null,
-});
 
 const NO_ENTRIES: readonly DirEntry[] = [];
 

@@ -7,7 +7,7 @@
  * joins the cluster later refuses a log that contains it.
  */
 import { messageOf } from "../../errors/index.ts";
-import type { Command, DirEntry, TxnOp } from "../../model/index.ts";
+import { kvTxnOp, type Command, type DirEntry, type TxnOp } from "../../model/index.ts";
 import { everyAligned, type Clock, type Logger } from "../../platform/index.ts";
 import type { Store } from "../state/index.ts";
 
@@ -109,9 +109,4 @@ export class KeyExpiry implements Disposable {
 
 const withoutValue = (entry: DirEntry): DirEntry => ({ ...entry, Value: null });
 
-const deletion = (entry: DirEntry): TxnOp => ({
-  KV: { Verb: "delete-cas", DirEnt: withoutValue(entry), HasEmptyResult: false },
-  Node: null,
-  Service: null,
-  Check: null,
-});
+const deletion = (entry: DirEntry): TxnOp => kvTxnOp("delete-cas", withoutValue(entry));

@@ -19,6 +19,7 @@ import {
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, MILLISECOND } from "../../encoding/go/index.ts";
 import {
+  kvTxnOp,
   sameBytes,
   ZERO_KV_ENTRY,
   type Command,
@@ -316,16 +317,12 @@ const NO_BYTES = new Uint8Array(0);
 
 function* writesOf(entries: readonly DirEntry[]): Generator<TxnOp, void> {
   for (const { Key, Flags, Value } of entries) {
-    yield kvOp("set", { ...ZERO_KV_ENTRY, Key, Flags, Value });
+    yield kvTxnOp("set", { ...ZERO_KV_ENTRY, Key, Flags, Value });
   }
 }
 
 function* deletionsOf(keys: readonly string[]): Generator<TxnOp, void> {
-  for (const Key of keys) yield kvOp("delete", { ...ZERO_KV_ENTRY, Key });
-}
-
-function kvOp(Verb: "set" | "delete", DirEnt: DirEntry): TxnOp {
-  return { KV: { Verb, DirEnt, HasEmptyResult: false }, Node: null, Service: null, Check: null };
+  for (const Key of keys) yield kvTxnOp("delete", { ...ZERO_KV_ENTRY, Key });
 }
 
 /**

@@ -54,13 +54,14 @@ export function startWatchdog(): Watchdog {
 }
 
 /**
- * Sends a signal to a process group. The signal 0 only tests for its existence.
+ * Sends a signal to a process, or to a group if `pid` is negative. The signal 0 only tests for its
+ * existence.
  *
- * @returns whether the group exists
+ * @returns whether the process or the group exists
  */
-export function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
+export function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
-    return process.kill(-id, signal);
+    return process.kill(pid, signal);
   } catch {
     return false;
   }

@@ -3,7 +3,7 @@
  * group, so they are found in the list of all processes.
  */
 import { setTimeout } from "node:timers/promises";
-import { signalGroup } from "./process-group.ts";
+import { signalProcess } from "./process-group.ts";
 import { hasInEnvironment, listProcesses, type ListedProcess } from "./process-list.ts";
 
 const POLL_MS = 100;
@@ -43,7 +43,7 @@ export class ProcessTree {
     if (this.#isGone) return;
     this.#isKilled = true;
     const members = this.#findMembers() ?? [];
-    signalGroup(this.#root, "SIGKILL");
+    signalProcess(-this.#root, "SIGKILL");
     for (const { pid } of members) signalProcess(pid, "SIGKILL");
   }
 
@@ -60,7 +60,7 @@ export class ProcessTree {
       // Without a list of processes, the group is the only way to reach the orphans.
       const signal = this.#stopSignal ?? 0;
       this.#stopSignal = undefined;
-      return signalGroup(this.#root, signal);
+      return signalProcess(-this.#root, signal);
     }
 
     const pids = new Set(members.map(({ pid }) => pid));
@@ -96,13 +96,5 @@ export class ProcessTree {
   #isMember(one: ListedProcess): boolean {
     if (one.group === this.#root || this.#known.has(keyOf(one))) return true;
     return this.#marker !== undefined && hasInEnvironment(one.pid, this.#marker);
-  }
-}
-
-function signalProcess(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(pid, signal);
-  } catch {
-    return false;
   }
 }

@@ -8,7 +8,7 @@ import { startErrorText } from "../go-errors.ts";
 import { OutputTail } from "../output-tail.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "../platform.ts";
 import { spawnPiped, type PipedChild } from "./child-pipes.ts";
-import { signalGroup } from "./process-group.ts";
+import { signalProcess } from "./process-group.ts";
 import { killTree } from "./windows-processes.ts";
 
 const HAS_GROUPS = process.platform !== "win32";
@@ -96,7 +96,7 @@ async function resultOf(
 
 function killGroup(child: ChildProcess): void {
   if (!HAS_GROUPS) killTree(child);
-  else if (child.pid !== undefined) signalGroup(child.pid, "SIGKILL");
+  else if (child.pid !== undefined) signalProcess(-child.pid, "SIGKILL");
 }
 
 function outputOf(tail: OutputTail): { output: Uint8Array; outputTotalBytes: number } {

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import type { Child, ChildEnd, ChildRequest } from "../child.ts";
 import type { CommandLine } from "../platform.ts";
 import { spawnPiped } from "./child-pipes.ts";
-import { signalGroup, startWatchdog } from "./process-group.ts";
+import { signalProcess, startWatchdog } from "./process-group.ts";
 import { ProcessTree } from "./process-tree.ts";
 import { originalEnv } from "./processes.ts";
 import { killTree } from "./windows-processes.ts";
@@ -58,7 +58,7 @@ export async function startChild(request: ChildRequest): Promise<Child> {
       if (IS_WINDOWS) killTree(child);
       else if (tree === undefined || target !== "group") child.kill(signal);
       else if (signal === "SIGKILL") tree.kill();
-      else signalGroup(pid, signal);
+      else signalProcess(-pid, signal);
     },
     exited,
     ended,

@@ -1,5 +1,5 @@
 /** Joining a cluster: a push/pull with each of the given addresses. */
-import { messageOf, RollcallError } from "../errors/index.ts";
+import { formatErrorList, messageOf, RollcallError } from "../errors/index.ts";
 import { PORT_MAX } from "../encoding/go/index.ts";
 import {
   attemptAll,
@@ -61,7 +61,9 @@ export async function joinAll(addresses: readonly string[], options: JoinOptions
     const hasAdvice = keyAdvice !== undefined && reason.includes(NO_KEY_TEXT);
     return hasAdvice ? `${reason}. ${keyAdvice}` : reason;
   });
-  if (joinedCount === 0 && failures.length > 0) throw allFailed(failures);
+  if (joinedCount === 0 && failures.length > 0) {
+    throw new RollcallError("net/dial", formatErrorList(failures));
+  }
   // Log the failures even after a success, which may be only the exchange with this node itself.
   for (const reason of failures) logger.warn(`memberlist: ${reason}`);
   return joinedCount;
@@ -84,16 +86,6 @@ export async function addressesOf(
     const reason = `Failed to resolve ${text}: ${messageOf(error)}`;
     throw new RollcallError("net/dial", reason, { cause: error });
   }
-}
-
-/**
- * Returns one error that lists the failure of each address, in the format of
- * hashicorp/go-multierror.
- */
-function allFailed(failures: readonly string[]): RollcallError {
-  const heading = failures.length === 1 ? "1 error" : `${failures.length} errors`;
-  const list = failures.map((failure) => `\t* ${failure}`).join("\n");
-  return new RollcallError("net/dial", `${heading} occurred:\n${list}\n\n`);
 }
 
 /**

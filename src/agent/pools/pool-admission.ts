@@ -3,7 +3,7 @@
  * list of each push/pull exchange, and for each single member that is reported as alive.
  */
 import { RollcallError } from "../../errors/index.ts";
-import { ipText, networkContains, parseCidr } from "../../encoding/go/index.ts";
+import { ipText, networkContains, parseCidr, unmapIpv4 } from "../../encoding/go/index.ts";
 import type { SerfMember } from "../../gossip/serf/index.ts";
 import type { Tags } from "../../gossip/serf/wire/index.ts";
 import { isAtLeast, PREVIOUS_VERSION } from "../../model/index.ts";
@@ -144,13 +144,6 @@ function conflictHelp(first: string, second: string): string {
 
 function refuse(text: string): RollcallError {
   return new RollcallError("gossip/refused", text);
-}
-
-/** Converts an IPv4-mapped IPv6 address to IPv4. */
-function unmapIpv4(addr: Uint8Array): Uint8Array {
-  const isMapped =
-    addr.length === 16 && addr.subarray(0, 12).every((byte, i) => byte === (i < 10 ? 0 : 0xff));
-  return isMapped ? addr.subarray(12) : addr;
 }
 
 function hasUniqueId({ build = "" }: Tags): boolean {

@@ -22,9 +22,12 @@ export function parseIp(text: string): IpBytes | undefined {
   if (text.length > IP_MAX_CHARS) return undefined;
   if (!text.includes(":")) return parseIpv4(text);
   const bytes = parseIpv6(text);
-  if (bytes === undefined) return undefined;
-  return isMapped(bytes) ? bytes.subarray(12) : bytes;
+  return bytes && unmapIpv4(bytes);
 }
+
+/** Converts an IPv4-mapped IPv6 address to IPv4. */
+export const unmapIpv4 = (bytes: Uint8Array): IpBytes =>
+  bytes.length === 16 && isMapped(bytes) ? bytes.subarray(12) : bytes;
 
 /**
  * Parses an IP address, and drops the zone that the address of a socket can have, as in

@@ -3,6 +3,7 @@
  * effect.
  */
 import type { Shape } from "../../src/config/decode.ts";
+import { checkShape, serviceShape } from "../../src/config/definitions.ts";
 import { hasEffect } from "../../src/config/keys/key-row.ts";
 import { CONFIG_SHAPE, keyRow, KEYS } from "../../src/config/keys/table.ts";
 import { meaningInBlock } from "./config-blocks.ts";
@@ -17,18 +18,31 @@ const HEAD = `/**
 
 const SCALARS = { string: "string", bool: "boolean" } as const;
 
+/** The blocks that occur in several places. Each is declared once, under its name. */
+const NAMES: ReadonlyMap<Shape, string> = new Map([
+  [serviceShape, "ServiceSettings"],
+  [checkShape, "CheckSettings"],
+  [serviceShape.fields["proxy"] as Shape, "ProxySettings"],
+]);
+
 export function settingsTypes(): string {
-  return `${HEAD}export interface Settings ${typeOf(CONFIG_SHAPE, "")}\n`;
+  const blocks = [...NAMES].map(
+    ([shape, name]) => `\ntype ${name} = ${expandedTypeOf(shape, undefined)};\n`,
+  );
+  return `${HEAD}export interface Settings ${typeOf(CONFIG_SHAPE, "")}\n${blocks.join("")}`;
 }
 
 /** The keys that have an effect, with their defaults. */
 const EFFECTIVE = new Map(KEYS.filter(hasEffect).map((row) => [row.key, row.default] as const));
 
+const typeOf = (shape: Shape, path: string | undefined): string =>
+  NAMES.get(shape) ?? expandedTypeOf(shape, path);
+
 /**
  * @param path prefix of the keys, with a trailing dot; undefined inside a value, where all fields
  *   have an effect
  */
-function typeOf(shape: Shape, path: string | undefined): string {
+function expandedTypeOf(shape: Shape, path: string | undefined): string {
   if (typeof shape === "string") return SCALARS[shape as keyof typeof SCALARS] ?? "number";
   switch (shape.kind) {
     case "list":

@@ -202,159 +202,13 @@ export interface Settings {
   /** Path to a PEM file containing the agent's own certificate, followed by any intermediate certificates. */
   readonly cert_file?: string;
   /** Registers a health check for this node or, with `service_id`, for one of its service instances. */
-  readonly check?: {
-    /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-    readonly id?: string;
-    /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-    readonly name?: string;
-    /** Free-form notes, such as what the check tests. Informational only. */
-    readonly notes?: string;
-    /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-    readonly service_id?: string;
-    /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-    readonly token?: string;
-    /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-    readonly status?: string;
-    /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-    readonly args?: readonly string[];
-    /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-    readonly http?: string;
-    /** The headers that an HTTP check sends. Each name maps to a list of values. */
-    readonly header?: Readonly<Record<string, readonly string[]>>;
-    /** The request method for an HTTP check. Default: `GET`. */
-    readonly method?: string;
-    /** The body that an HTTP check sends with each request. Default: none. */
-    readonly body?: string;
-    /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-    readonly output_max_size?: number;
-    /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-    readonly disable_redirects?: boolean;
-    /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-    readonly tcp?: string;
-    /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-    readonly tcp_use_tls?: boolean;
-    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-    readonly udp?: string;
-    /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-    readonly interval?: string;
-    /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-    readonly docker_container_id?: string;
-    /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-    readonly shell?: string;
-    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-    readonly grpc?: string;
-    /** If true, a gRPC check connects with TLS. Default: false. */
-    readonly grpc_use_tls?: boolean;
-    /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-    readonly h2ping?: string;
-    /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-    readonly h2ping_use_tls?: boolean;
-    /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-    readonly os_service?: string;
-    /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-    readonly tls_server_name?: string;
-    /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-    readonly tls_skip_verify?: boolean;
-    /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-    readonly alias_node?: string;
-    /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-    readonly alias_service?: string;
-    /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-    readonly timeout?: string;
-    /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-    readonly ttl?: string;
-    /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-    readonly success_before_passing?: number;
-    /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-    readonly failures_before_warning?: number;
-    /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-    readonly failures_before_critical?: number;
-    /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-    readonly start_period?: string;
-    /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-    readonly initial_delay?: string;
-    /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-    readonly deregister_critical_service_after?: string;
-  };
+  readonly check?: CheckSettings;
   /** Maximum size of a check's output, in bytes. Default: 4096. */
   readonly check_output_max_size?: number;
   /** How often to sync a check's output to the catalog while its status is unchanged. Default: "5m". */
   readonly check_update_interval?: string;
   /** Registers several health checks, as a list of `check` blocks. */
-  readonly checks?: readonly {
-    /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-    readonly id?: string;
-    /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-    readonly name?: string;
-    /** Free-form notes, such as what the check tests. Informational only. */
-    readonly notes?: string;
-    /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-    readonly service_id?: string;
-    /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-    readonly token?: string;
-    /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-    readonly status?: string;
-    /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-    readonly args?: readonly string[];
-    /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-    readonly http?: string;
-    /** The headers that an HTTP check sends. Each name maps to a list of values. */
-    readonly header?: Readonly<Record<string, readonly string[]>>;
-    /** The request method for an HTTP check. Default: `GET`. */
-    readonly method?: string;
-    /** The body that an HTTP check sends with each request. Default: none. */
-    readonly body?: string;
-    /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-    readonly output_max_size?: number;
-    /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-    readonly disable_redirects?: boolean;
-    /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-    readonly tcp?: string;
-    /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-    readonly tcp_use_tls?: boolean;
-    /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-    readonly udp?: string;
-    /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-    readonly interval?: string;
-    /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-    readonly docker_container_id?: string;
-    /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-    readonly shell?: string;
-    /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-    readonly grpc?: string;
-    /** If true, a gRPC check connects with TLS. Default: false. */
-    readonly grpc_use_tls?: boolean;
-    /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-    readonly h2ping?: string;
-    /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-    readonly h2ping_use_tls?: boolean;
-    /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-    readonly os_service?: string;
-    /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-    readonly tls_server_name?: string;
-    /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-    readonly tls_skip_verify?: boolean;
-    /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-    readonly alias_node?: string;
-    /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-    readonly alias_service?: string;
-    /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-    readonly timeout?: string;
-    /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-    readonly ttl?: string;
-    /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-    readonly success_before_passing?: number;
-    /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-    readonly failures_before_warning?: number;
-    /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-    readonly failures_before_critical?: number;
-    /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-    readonly start_period?: string;
-    /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-    readonly initial_delay?: string;
-    /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-    readonly deregister_critical_service_after?: string;
-  }[];
+  readonly checks?: readonly CheckSettings[];
   /** Addresses to bind the HTTP and DNS servers to, separated by spaces. Default: "127.0.0.1". */
   readonly client_addr?: string;
   readonly config_entries?: {
@@ -714,1233 +568,9 @@ export interface Settings {
   /** A server that has been offline for longer than this refuses to start, since its cluster may have been replaced. A cluster's only server still starts if it has no join addresses other than its own. The minimum is `6h`. Default: "168h". */
   readonly server_rejoin_age_max?: string;
   /** Registers a service instance that runs on this node. You can repeat this block. */
-  readonly service?: {
-    /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
-    readonly kind?: string;
-    /** The ID of the service instance, which is unique on its node. Default: the service name. */
-    readonly id?: string;
-    /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
-    readonly name?: string;
-    /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
-    readonly tags?: readonly string[];
-    /** The instance's IP address or hostname. If empty, clients use the node's address. */
-    readonly address?: string;
-    /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
-    readonly tagged_addresses?: Readonly<Record<string, {
-      /** The instance's IP address or hostname on the network identified by the tag. */
-      readonly address?: string;
-      /** The instance's port at this tagged address. */
-      readonly port?: number;
-    }>>;
-    /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
-    readonly meta?: Readonly<Record<string, string>>;
-    /** The port that the instance listens on. If `ports` is set, this is the default port. */
-    readonly port?: number;
-    /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
-    readonly ports?: readonly {
-      /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
-      readonly name?: string;
-      /** The port number, which must be greater than 0. */
-      readonly port?: number;
-      /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
-      readonly default?: boolean;
-    }[];
-    /** The path of the Unix socket that the instance listens on, instead of an address and port. */
-    readonly socket_path?: string;
-    /** A health check for the agent to run on the instance. */
-    readonly check?: {
-      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-      readonly id?: string;
-      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-      readonly name?: string;
-      /** Free-form notes, such as what the check tests. Informational only. */
-      readonly notes?: string;
-      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-      readonly service_id?: string;
-      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-      readonly token?: string;
-      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-      readonly status?: string;
-      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-      readonly args?: readonly string[];
-      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-      readonly http?: string;
-      /** The headers that an HTTP check sends. Each name maps to a list of values. */
-      readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The request method for an HTTP check. Default: `GET`. */
-      readonly method?: string;
-      /** The body that an HTTP check sends with each request. Default: none. */
-      readonly body?: string;
-      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-      readonly output_max_size?: number;
-      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-      readonly disable_redirects?: boolean;
-      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-      readonly tcp?: string;
-      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-      readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-      readonly udp?: string;
-      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-      readonly interval?: string;
-      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-      readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-      readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-      readonly grpc?: string;
-      /** If true, a gRPC check connects with TLS. Default: false. */
-      readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-      readonly h2ping?: string;
-      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-      readonly h2ping_use_tls?: boolean;
-      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-      readonly os_service?: string;
-      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-      readonly tls_server_name?: string;
-      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-      readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-      readonly alias_node?: string;
-      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-      readonly alias_service?: string;
-      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-      readonly timeout?: string;
-      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-      readonly ttl?: string;
-      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-      readonly success_before_passing?: number;
-      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-      readonly failures_before_warning?: number;
-      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-      readonly failures_before_critical?: number;
-      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-      readonly start_period?: string;
-      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-      readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-      readonly deregister_critical_service_after?: string;
-    };
-    /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
-    readonly checks?: readonly {
-      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-      readonly id?: string;
-      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-      readonly name?: string;
-      /** Free-form notes, such as what the check tests. Informational only. */
-      readonly notes?: string;
-      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-      readonly service_id?: string;
-      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-      readonly token?: string;
-      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-      readonly status?: string;
-      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-      readonly args?: readonly string[];
-      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-      readonly http?: string;
-      /** The headers that an HTTP check sends. Each name maps to a list of values. */
-      readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The request method for an HTTP check. Default: `GET`. */
-      readonly method?: string;
-      /** The body that an HTTP check sends with each request. Default: none. */
-      readonly body?: string;
-      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-      readonly output_max_size?: number;
-      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-      readonly disable_redirects?: boolean;
-      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-      readonly tcp?: string;
-      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-      readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-      readonly udp?: string;
-      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-      readonly interval?: string;
-      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-      readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-      readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-      readonly grpc?: string;
-      /** If true, a gRPC check connects with TLS. Default: false. */
-      readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-      readonly h2ping?: string;
-      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-      readonly h2ping_use_tls?: boolean;
-      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-      readonly os_service?: string;
-      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-      readonly tls_server_name?: string;
-      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-      readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-      readonly alias_node?: string;
-      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-      readonly alias_service?: string;
-      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-      readonly timeout?: string;
-      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-      readonly ttl?: string;
-      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-      readonly success_before_passing?: number;
-      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-      readonly failures_before_warning?: number;
-      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-      readonly failures_before_critical?: number;
-      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-      readonly start_period?: string;
-      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-      readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-      readonly deregister_critical_service_after?: string;
-    }[];
-    /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
-    readonly token?: string;
-    /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
-    readonly weights?: {
-      /** The instance's weight while all its checks pass, from 1 to 65535. */
-      readonly passing?: number;
-      /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
-      readonly warning?: number;
-    };
-    /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
-    readonly enable_tag_override?: boolean;
-    /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
-    readonly proxy?: {
-      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
-      readonly destination_service_name?: string;
-      /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
-      readonly destination_service_id?: string;
-      /** The address to forward incoming connections to. Default: `127.0.0.1`. */
-      readonly local_service_address?: string;
-      /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
-      readonly local_service_port?: number;
-      /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
-      readonly local_service_socket_path?: string;
-      /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
-      readonly mode?: string;
-      /** Settings that apply when the proxy is in `transparent` mode. */
-      readonly transparent_proxy?: {
-        /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
-        readonly outbound_listener_port?: number;
-        /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
-        readonly dialed_directly?: boolean;
-      };
-      /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
-      readonly mutual_tls_mode?: string;
-      /** Makes Envoy log each connection or request. */
-      readonly access_logs?: {
-        /** If true, the proxy writes a line for each request or connection. Default: false. */
-        readonly enabled?: boolean;
-        /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
-        readonly disable_listener_logs?: boolean;
-        /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
-        readonly type?: string;
-        /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
-        readonly path?: string;
-        /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
-        readonly json_format?: string;
-        /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
-        readonly text_format?: string;
-      };
-      /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
-      readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-      /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
-      readonly config?: Readonly<Record<string, unknown>>;
-      /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
-      readonly upstreams?: readonly {
-        /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
-        readonly destination_type?: string;
-        /** Rollcall has no namespaces, so this field must be empty or `default`. */
-        readonly destination_namespace?: string;
-        /** The name of the service or prepared query to forward connections to. Required. */
-        readonly destination_name?: string;
-        /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
-        readonly datacenter?: string;
-        /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
-        readonly local_bind_address?: string;
-        /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
-        readonly local_bind_port?: number;
-        /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
-        readonly config?: Readonly<Record<string, unknown>>;
-        /** Whether connections to other datacenters and peers pass through mesh gateways. */
-        readonly mesh_gateway?: {
-          /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-          readonly mode?: string;
-        };
-        /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
-        readonly destination_peer?: string;
-        /** Rollcall has no admin partitions, so this field must be empty or `default`. */
-        readonly destination_partition?: string;
-        /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
-        readonly local_bind_socket_path?: string;
-        /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
-        readonly local_bind_socket_mode?: string;
-        /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
-        readonly destination_port?: string;
-      }[];
-      /** Whether connections to other datacenters and peers pass through mesh gateways. */
-      readonly mesh_gateway?: {
-        /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-        readonly mode?: string;
-      };
-      /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
-      readonly expose?: {
-        /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
-        readonly checks?: boolean;
-        /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
-        readonly port?: number;
-        /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
-        readonly paths?: readonly {
-          /** The exact HTTP path to expose, such as `/metrics`. Required. */
-          readonly path?: string;
-          /** The port on which the service itself serves this path. */
-          readonly local_path_port?: number;
-          /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
-          readonly listener_port?: number;
-          /** The protocol of the exposed path: `http` (the default) or `http2`. */
-          readonly protocol?: string;
-        }[];
-      };
-    };
-    /** The region and zone where the instance runs. Informational only. */
-    readonly locality?: {
-      /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
-      readonly region?: string;
-      /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
-      readonly zone?: string;
-    };
-    /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
-    readonly connect?: {
-      /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
-      readonly native?: boolean;
-      /** Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `id`. */
-      readonly sidecar_service?: {
-        /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
-        readonly kind?: string;
-        /** The ID of the service instance, which is unique on its node. Default: the service name. */
-        readonly id?: string;
-        /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
-        readonly name?: string;
-        /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
-        readonly tags?: readonly string[];
-        /** The instance's IP address or hostname. If empty, clients use the node's address. */
-        readonly address?: string;
-        /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
-        readonly tagged_addresses?: Readonly<Record<string, {
-          /** The instance's IP address or hostname on the network identified by the tag. */
-          readonly address?: string;
-          /** The instance's port at this tagged address. */
-          readonly port?: number;
-        }>>;
-        /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
-        readonly meta?: Readonly<Record<string, string>>;
-        /** The port that the instance listens on. If `ports` is set, this is the default port. */
-        readonly port?: number;
-        /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
-        readonly ports?: readonly {
-          /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
-          readonly name?: string;
-          /** The port number, which must be greater than 0. */
-          readonly port?: number;
-          /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
-          readonly default?: boolean;
-        }[];
-        /** The path of the Unix socket that the instance listens on, instead of an address and port. */
-        readonly socket_path?: string;
-        /** A health check for the agent to run on the instance. */
-        readonly check?: {
-          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-          readonly id?: string;
-          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-          readonly name?: string;
-          /** Free-form notes, such as what the check tests. Informational only. */
-          readonly notes?: string;
-          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-          readonly service_id?: string;
-          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-          readonly token?: string;
-          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-          readonly status?: string;
-          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-          readonly args?: readonly string[];
-          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-          readonly http?: string;
-          /** The headers that an HTTP check sends. Each name maps to a list of values. */
-          readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The request method for an HTTP check. Default: `GET`. */
-          readonly method?: string;
-          /** The body that an HTTP check sends with each request. Default: none. */
-          readonly body?: string;
-          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-          readonly output_max_size?: number;
-          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-          readonly disable_redirects?: boolean;
-          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-          readonly tcp?: string;
-          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-          readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-          readonly udp?: string;
-          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-          readonly interval?: string;
-          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-          readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-          readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-          readonly grpc?: string;
-          /** If true, a gRPC check connects with TLS. Default: false. */
-          readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-          readonly h2ping?: string;
-          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-          readonly h2ping_use_tls?: boolean;
-          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-          readonly os_service?: string;
-          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-          readonly tls_server_name?: string;
-          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-          readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-          readonly alias_node?: string;
-          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-          readonly alias_service?: string;
-          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-          readonly timeout?: string;
-          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-          readonly ttl?: string;
-          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-          readonly success_before_passing?: number;
-          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-          readonly failures_before_warning?: number;
-          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-          readonly failures_before_critical?: number;
-          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-          readonly start_period?: string;
-          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-          readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-          readonly deregister_critical_service_after?: string;
-        };
-        /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
-        readonly checks?: readonly {
-          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-          readonly id?: string;
-          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-          readonly name?: string;
-          /** Free-form notes, such as what the check tests. Informational only. */
-          readonly notes?: string;
-          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-          readonly service_id?: string;
-          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-          readonly token?: string;
-          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-          readonly status?: string;
-          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-          readonly args?: readonly string[];
-          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-          readonly http?: string;
-          /** The headers that an HTTP check sends. Each name maps to a list of values. */
-          readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The request method for an HTTP check. Default: `GET`. */
-          readonly method?: string;
-          /** The body that an HTTP check sends with each request. Default: none. */
-          readonly body?: string;
-          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-          readonly output_max_size?: number;
-          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-          readonly disable_redirects?: boolean;
-          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-          readonly tcp?: string;
-          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-          readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-          readonly udp?: string;
-          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-          readonly interval?: string;
-          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-          readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-          readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-          readonly grpc?: string;
-          /** If true, a gRPC check connects with TLS. Default: false. */
-          readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-          readonly h2ping?: string;
-          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-          readonly h2ping_use_tls?: boolean;
-          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-          readonly os_service?: string;
-          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-          readonly tls_server_name?: string;
-          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-          readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-          readonly alias_node?: string;
-          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-          readonly alias_service?: string;
-          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-          readonly timeout?: string;
-          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-          readonly ttl?: string;
-          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-          readonly success_before_passing?: number;
-          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-          readonly failures_before_warning?: number;
-          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-          readonly failures_before_critical?: number;
-          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-          readonly start_period?: string;
-          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-          readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-          readonly deregister_critical_service_after?: string;
-        }[];
-        /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
-        readonly token?: string;
-        /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
-        readonly weights?: {
-          /** The instance's weight while all its checks pass, from 1 to 65535. */
-          readonly passing?: number;
-          /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
-          readonly warning?: number;
-        };
-        /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
-        readonly enable_tag_override?: boolean;
-        /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
-        readonly proxy?: {
-          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
-          readonly destination_service_name?: string;
-          /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
-          readonly destination_service_id?: string;
-          /** The address to forward incoming connections to. Default: `127.0.0.1`. */
-          readonly local_service_address?: string;
-          /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
-          readonly local_service_port?: number;
-          /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
-          readonly local_service_socket_path?: string;
-          /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
-          readonly mode?: string;
-          /** Settings that apply when the proxy is in `transparent` mode. */
-          readonly transparent_proxy?: {
-            /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
-            readonly outbound_listener_port?: number;
-            /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
-            readonly dialed_directly?: boolean;
-          };
-          /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
-          readonly mutual_tls_mode?: string;
-          /** Makes Envoy log each connection or request. */
-          readonly access_logs?: {
-            /** If true, the proxy writes a line for each request or connection. Default: false. */
-            readonly enabled?: boolean;
-            /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
-            readonly disable_listener_logs?: boolean;
-            /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
-            readonly type?: string;
-            /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
-            readonly path?: string;
-            /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
-            readonly json_format?: string;
-            /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
-            readonly text_format?: string;
-          };
-          /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
-          readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-          /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
-          readonly config?: Readonly<Record<string, unknown>>;
-          /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
-          readonly upstreams?: readonly {
-            /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
-            readonly destination_type?: string;
-            /** Rollcall has no namespaces, so this field must be empty or `default`. */
-            readonly destination_namespace?: string;
-            /** The name of the service or prepared query to forward connections to. Required. */
-            readonly destination_name?: string;
-            /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
-            readonly datacenter?: string;
-            /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
-            readonly local_bind_address?: string;
-            /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
-            readonly local_bind_port?: number;
-            /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
-            readonly config?: Readonly<Record<string, unknown>>;
-            /** Whether connections to other datacenters and peers pass through mesh gateways. */
-            readonly mesh_gateway?: {
-              /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-              readonly mode?: string;
-            };
-            /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
-            readonly destination_peer?: string;
-            /** Rollcall has no admin partitions, so this field must be empty or `default`. */
-            readonly destination_partition?: string;
-            /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
-            readonly local_bind_socket_path?: string;
-            /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
-            readonly local_bind_socket_mode?: string;
-            /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
-            readonly destination_port?: string;
-          }[];
-          /** Whether connections to other datacenters and peers pass through mesh gateways. */
-          readonly mesh_gateway?: {
-            /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-            readonly mode?: string;
-          };
-          /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
-          readonly expose?: {
-            /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
-            readonly checks?: boolean;
-            /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
-            readonly port?: number;
-            /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
-            readonly paths?: readonly {
-              /** The exact HTTP path to expose, such as `/metrics`. Required. */
-              readonly path?: string;
-              /** The port on which the service itself serves this path. */
-              readonly local_path_port?: number;
-              /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
-              readonly listener_port?: number;
-              /** The protocol of the exposed path: `http` (the default) or `http2`. */
-              readonly protocol?: string;
-            }[];
-          };
-        };
-        /** The region and zone where the instance runs. Informational only. */
-        readonly locality?: {
-          /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
-          readonly region?: string;
-          /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
-          readonly zone?: string;
-        };
-        /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
-        readonly connect?: {
-          /** Must be false, because a proxy can't be a mesh-native service. */
-          readonly native?: boolean;
-          /** Must be omitted, because a sidecar can't have its own sidecar. */
-          readonly sidecar_service?: Readonly<Record<string, unknown>>;
-        };
-      };
-    };
-  };
+  readonly service?: ServiceSettings;
   /** Registers several service instances that run on this node, as a list of `service` blocks. */
-  readonly services?: readonly {
-    /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
-    readonly kind?: string;
-    /** The ID of the service instance, which is unique on its node. Default: the service name. */
-    readonly id?: string;
-    /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
-    readonly name?: string;
-    /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
-    readonly tags?: readonly string[];
-    /** The instance's IP address or hostname. If empty, clients use the node's address. */
-    readonly address?: string;
-    /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
-    readonly tagged_addresses?: Readonly<Record<string, {
-      /** The instance's IP address or hostname on the network identified by the tag. */
-      readonly address?: string;
-      /** The instance's port at this tagged address. */
-      readonly port?: number;
-    }>>;
-    /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
-    readonly meta?: Readonly<Record<string, string>>;
-    /** The port that the instance listens on. If `ports` is set, this is the default port. */
-    readonly port?: number;
-    /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
-    readonly ports?: readonly {
-      /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
-      readonly name?: string;
-      /** The port number, which must be greater than 0. */
-      readonly port?: number;
-      /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
-      readonly default?: boolean;
-    }[];
-    /** The path of the Unix socket that the instance listens on, instead of an address and port. */
-    readonly socket_path?: string;
-    /** A health check for the agent to run on the instance. */
-    readonly check?: {
-      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-      readonly id?: string;
-      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-      readonly name?: string;
-      /** Free-form notes, such as what the check tests. Informational only. */
-      readonly notes?: string;
-      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-      readonly service_id?: string;
-      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-      readonly token?: string;
-      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-      readonly status?: string;
-      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-      readonly args?: readonly string[];
-      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-      readonly http?: string;
-      /** The headers that an HTTP check sends. Each name maps to a list of values. */
-      readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The request method for an HTTP check. Default: `GET`. */
-      readonly method?: string;
-      /** The body that an HTTP check sends with each request. Default: none. */
-      readonly body?: string;
-      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-      readonly output_max_size?: number;
-      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-      readonly disable_redirects?: boolean;
-      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-      readonly tcp?: string;
-      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-      readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-      readonly udp?: string;
-      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-      readonly interval?: string;
-      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-      readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-      readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-      readonly grpc?: string;
-      /** If true, a gRPC check connects with TLS. Default: false. */
-      readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-      readonly h2ping?: string;
-      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-      readonly h2ping_use_tls?: boolean;
-      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-      readonly os_service?: string;
-      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-      readonly tls_server_name?: string;
-      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-      readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-      readonly alias_node?: string;
-      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-      readonly alias_service?: string;
-      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-      readonly timeout?: string;
-      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-      readonly ttl?: string;
-      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-      readonly success_before_passing?: number;
-      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-      readonly failures_before_warning?: number;
-      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-      readonly failures_before_critical?: number;
-      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-      readonly start_period?: string;
-      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-      readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-      readonly deregister_critical_service_after?: string;
-    };
-    /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
-    readonly checks?: readonly {
-      /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-      readonly id?: string;
-      /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-      readonly name?: string;
-      /** Free-form notes, such as what the check tests. Informational only. */
-      readonly notes?: string;
-      /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-      readonly service_id?: string;
-      /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-      readonly token?: string;
-      /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-      readonly status?: string;
-      /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-      readonly args?: readonly string[];
-      /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-      readonly http?: string;
-      /** The headers that an HTTP check sends. Each name maps to a list of values. */
-      readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The request method for an HTTP check. Default: `GET`. */
-      readonly method?: string;
-      /** The body that an HTTP check sends with each request. Default: none. */
-      readonly body?: string;
-      /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-      readonly output_max_size?: number;
-      /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-      readonly disable_redirects?: boolean;
-      /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-      readonly tcp?: string;
-      /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-      readonly tcp_use_tls?: boolean;
-      /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-      readonly udp?: string;
-      /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-      readonly interval?: string;
-      /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-      readonly docker_container_id?: string;
-      /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-      readonly shell?: string;
-      /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-      readonly grpc?: string;
-      /** If true, a gRPC check connects with TLS. Default: false. */
-      readonly grpc_use_tls?: boolean;
-      /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-      readonly h2ping?: string;
-      /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-      readonly h2ping_use_tls?: boolean;
-      /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-      readonly os_service?: string;
-      /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-      readonly tls_server_name?: string;
-      /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-      readonly tls_skip_verify?: boolean;
-      /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-      readonly alias_node?: string;
-      /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-      readonly alias_service?: string;
-      /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-      readonly timeout?: string;
-      /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-      readonly ttl?: string;
-      /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-      readonly success_before_passing?: number;
-      /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-      readonly failures_before_warning?: number;
-      /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-      readonly failures_before_critical?: number;
-      /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-      readonly start_period?: string;
-      /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-      readonly initial_delay?: string;
-      /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-      readonly deregister_critical_service_after?: string;
-    }[];
-    /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
-    readonly token?: string;
-    /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
-    readonly weights?: {
-      /** The instance's weight while all its checks pass, from 1 to 65535. */
-      readonly passing?: number;
-      /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
-      readonly warning?: number;
-    };
-    /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
-    readonly enable_tag_override?: boolean;
-    /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
-    readonly proxy?: {
-      /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
-      readonly destination_service_name?: string;
-      /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
-      readonly destination_service_id?: string;
-      /** The address to forward incoming connections to. Default: `127.0.0.1`. */
-      readonly local_service_address?: string;
-      /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
-      readonly local_service_port?: number;
-      /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
-      readonly local_service_socket_path?: string;
-      /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
-      readonly mode?: string;
-      /** Settings that apply when the proxy is in `transparent` mode. */
-      readonly transparent_proxy?: {
-        /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
-        readonly outbound_listener_port?: number;
-        /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
-        readonly dialed_directly?: boolean;
-      };
-      /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
-      readonly mutual_tls_mode?: string;
-      /** Makes Envoy log each connection or request. */
-      readonly access_logs?: {
-        /** If true, the proxy writes a line for each request or connection. Default: false. */
-        readonly enabled?: boolean;
-        /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
-        readonly disable_listener_logs?: boolean;
-        /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
-        readonly type?: string;
-        /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
-        readonly path?: string;
-        /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
-        readonly json_format?: string;
-        /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
-        readonly text_format?: string;
-      };
-      /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
-      readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-      /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
-      readonly config?: Readonly<Record<string, unknown>>;
-      /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
-      readonly upstreams?: readonly {
-        /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
-        readonly destination_type?: string;
-        /** Rollcall has no namespaces, so this field must be empty or `default`. */
-        readonly destination_namespace?: string;
-        /** The name of the service or prepared query to forward connections to. Required. */
-        readonly destination_name?: string;
-        /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
-        readonly datacenter?: string;
-        /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
-        readonly local_bind_address?: string;
-        /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
-        readonly local_bind_port?: number;
-        /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
-        readonly config?: Readonly<Record<string, unknown>>;
-        /** Whether connections to other datacenters and peers pass through mesh gateways. */
-        readonly mesh_gateway?: {
-          /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-          readonly mode?: string;
-        };
-        /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
-        readonly destination_peer?: string;
-        /** Rollcall has no admin partitions, so this field must be empty or `default`. */
-        readonly destination_partition?: string;
-        /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
-        readonly local_bind_socket_path?: string;
-        /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
-        readonly local_bind_socket_mode?: string;
-        /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
-        readonly destination_port?: string;
-      }[];
-      /** Whether connections to other datacenters and peers pass through mesh gateways. */
-      readonly mesh_gateway?: {
-        /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-        readonly mode?: string;
-      };
-      /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
-      readonly expose?: {
-        /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
-        readonly checks?: boolean;
-        /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
-        readonly port?: number;
-        /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
-        readonly paths?: readonly {
-          /** The exact HTTP path to expose, such as `/metrics`. Required. */
-          readonly path?: string;
-          /** The port on which the service itself serves this path. */
-          readonly local_path_port?: number;
-          /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
-          readonly listener_port?: number;
-          /** The protocol of the exposed path: `http` (the default) or `http2`. */
-          readonly protocol?: string;
-        }[];
-      };
-    };
-    /** The region and zone where the instance runs. Informational only. */
-    readonly locality?: {
-      /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
-      readonly region?: string;
-      /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
-      readonly zone?: string;
-    };
-    /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
-    readonly connect?: {
-      /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
-      readonly native?: boolean;
-      /** Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `id`. */
-      readonly sidecar_service?: {
-        /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
-        readonly kind?: string;
-        /** The ID of the service instance, which is unique on its node. Default: the service name. */
-        readonly id?: string;
-        /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
-        readonly name?: string;
-        /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
-        readonly tags?: readonly string[];
-        /** The instance's IP address or hostname. If empty, clients use the node's address. */
-        readonly address?: string;
-        /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
-        readonly tagged_addresses?: Readonly<Record<string, {
-          /** The instance's IP address or hostname on the network identified by the tag. */
-          readonly address?: string;
-          /** The instance's port at this tagged address. */
-          readonly port?: number;
-        }>>;
-        /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
-        readonly meta?: Readonly<Record<string, string>>;
-        /** The port that the instance listens on. If `ports` is set, this is the default port. */
-        readonly port?: number;
-        /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
-        readonly ports?: readonly {
-          /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
-          readonly name?: string;
-          /** The port number, which must be greater than 0. */
-          readonly port?: number;
-          /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
-          readonly default?: boolean;
-        }[];
-        /** The path of the Unix socket that the instance listens on, instead of an address and port. */
-        readonly socket_path?: string;
-        /** A health check for the agent to run on the instance. */
-        readonly check?: {
-          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-          readonly id?: string;
-          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-          readonly name?: string;
-          /** Free-form notes, such as what the check tests. Informational only. */
-          readonly notes?: string;
-          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-          readonly service_id?: string;
-          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-          readonly token?: string;
-          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-          readonly status?: string;
-          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-          readonly args?: readonly string[];
-          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-          readonly http?: string;
-          /** The headers that an HTTP check sends. Each name maps to a list of values. */
-          readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The request method for an HTTP check. Default: `GET`. */
-          readonly method?: string;
-          /** The body that an HTTP check sends with each request. Default: none. */
-          readonly body?: string;
-          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-          readonly output_max_size?: number;
-          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-          readonly disable_redirects?: boolean;
-          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-          readonly tcp?: string;
-          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-          readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-          readonly udp?: string;
-          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-          readonly interval?: string;
-          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-          readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-          readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-          readonly grpc?: string;
-          /** If true, a gRPC check connects with TLS. Default: false. */
-          readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-          readonly h2ping?: string;
-          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-          readonly h2ping_use_tls?: boolean;
-          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-          readonly os_service?: string;
-          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-          readonly tls_server_name?: string;
-          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-          readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-          readonly alias_node?: string;
-          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-          readonly alias_service?: string;
-          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-          readonly timeout?: string;
-          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-          readonly ttl?: string;
-          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-          readonly success_before_passing?: number;
-          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-          readonly failures_before_warning?: number;
-          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-          readonly failures_before_critical?: number;
-          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-          readonly start_period?: string;
-          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-          readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-          readonly deregister_critical_service_after?: string;
-        };
-        /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
-        readonly checks?: readonly {
-          /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
-          readonly id?: string;
-          /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
-          readonly name?: string;
-          /** Free-form notes, such as what the check tests. Informational only. */
-          readonly notes?: string;
-          /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
-          readonly service_id?: string;
-          /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
-          readonly token?: string;
-          /** The check's initial status: `passing`, `warning` or `critical` (the default). */
-          readonly status?: string;
-          /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
-          readonly args?: readonly string[];
-          /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
-          readonly http?: string;
-          /** The headers that an HTTP check sends. Each name maps to a list of values. */
-          readonly header?: Readonly<Record<string, readonly string[]>>;
-          /** The request method for an HTTP check. Default: `GET`. */
-          readonly method?: string;
-          /** The body that an HTTP check sends with each request. Default: none. */
-          readonly body?: string;
-          /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
-          readonly output_max_size?: number;
-          /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
-          readonly disable_redirects?: boolean;
-          /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
-          readonly tcp?: string;
-          /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
-          readonly tcp_use_tls?: boolean;
-          /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
-          readonly udp?: string;
-          /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
-          readonly interval?: string;
-          /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
-          readonly docker_container_id?: string;
-          /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
-          readonly shell?: string;
-          /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
-          readonly grpc?: string;
-          /** If true, a gRPC check connects with TLS. Default: false. */
-          readonly grpc_use_tls?: boolean;
-          /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
-          readonly h2ping?: string;
-          /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
-          readonly h2ping_use_tls?: boolean;
-          /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
-          readonly os_service?: string;
-          /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
-          readonly tls_server_name?: string;
-          /** If true, a TLS check skips verification of the target's certificate. Default: false. */
-          readonly tls_skip_verify?: boolean;
-          /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
-          readonly alias_node?: string;
-          /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
-          readonly alias_service?: string;
-          /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
-          readonly timeout?: string;
-          /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
-          readonly ttl?: string;
-          /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
-          readonly success_before_passing?: number;
-          /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
-          readonly failures_before_warning?: number;
-          /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
-          readonly failures_before_critical?: number;
-          /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
-          readonly start_period?: string;
-          /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
-          readonly initial_delay?: string;
-          /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
-          readonly deregister_critical_service_after?: string;
-        }[];
-        /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
-        readonly token?: string;
-        /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
-        readonly weights?: {
-          /** The instance's weight while all its checks pass, from 1 to 65535. */
-          readonly passing?: number;
-          /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
-          readonly warning?: number;
-        };
-        /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
-        readonly enable_tag_override?: boolean;
-        /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
-        readonly proxy?: {
-          /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
-          readonly destination_service_name?: string;
-          /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
-          readonly destination_service_id?: string;
-          /** The address to forward incoming connections to. Default: `127.0.0.1`. */
-          readonly local_service_address?: string;
-          /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
-          readonly local_service_port?: number;
-          /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
-          readonly local_service_socket_path?: string;
-          /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
-          readonly mode?: string;
-          /** Settings that apply when the proxy is in `transparent` mode. */
-          readonly transparent_proxy?: {
-            /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
-            readonly outbound_listener_port?: number;
-            /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
-            readonly dialed_directly?: boolean;
-          };
-          /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
-          readonly mutual_tls_mode?: string;
-          /** Makes Envoy log each connection or request. */
-          readonly access_logs?: {
-            /** If true, the proxy writes a line for each request or connection. Default: false. */
-            readonly enabled?: boolean;
-            /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
-            readonly disable_listener_logs?: boolean;
-            /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
-            readonly type?: string;
-            /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
-            readonly path?: string;
-            /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
-            readonly json_format?: string;
-            /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
-            readonly text_format?: string;
-          };
-          /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
-          readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
-          /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
-          readonly config?: Readonly<Record<string, unknown>>;
-          /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
-          readonly upstreams?: readonly {
-            /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
-            readonly destination_type?: string;
-            /** Rollcall has no namespaces, so this field must be empty or `default`. */
-            readonly destination_namespace?: string;
-            /** The name of the service or prepared query to forward connections to. Required. */
-            readonly destination_name?: string;
-            /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
-            readonly datacenter?: string;
-            /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
-            readonly local_bind_address?: string;
-            /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
-            readonly local_bind_port?: number;
-            /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
-            readonly config?: Readonly<Record<string, unknown>>;
-            /** Whether connections to other datacenters and peers pass through mesh gateways. */
-            readonly mesh_gateway?: {
-              /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-              readonly mode?: string;
-            };
-            /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
-            readonly destination_peer?: string;
-            /** Rollcall has no admin partitions, so this field must be empty or `default`. */
-            readonly destination_partition?: string;
-            /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
-            readonly local_bind_socket_path?: string;
-            /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
-            readonly local_bind_socket_mode?: string;
-            /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
-            readonly destination_port?: string;
-          }[];
-          /** Whether connections to other datacenters and peers pass through mesh gateways. */
-          readonly mesh_gateway?: {
-            /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
-            readonly mode?: string;
-          };
-          /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
-          readonly expose?: {
-            /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
-            readonly checks?: boolean;
-            /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
-            readonly port?: number;
-            /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
-            readonly paths?: readonly {
-              /** The exact HTTP path to expose, such as `/metrics`. Required. */
-              readonly path?: string;
-              /** The port on which the service itself serves this path. */
-              readonly local_path_port?: number;
-              /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
-              readonly listener_port?: number;
-              /** The protocol of the exposed path: `http` (the default) or `http2`. */
-              readonly protocol?: string;
-            }[];
-          };
-        };
-        /** The region and zone where the instance runs. Informational only. */
-        readonly locality?: {
-          /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
-          readonly region?: string;
-          /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
-          readonly zone?: string;
-        };
-        /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
-        readonly connect?: {
-          /** Must be false, because a proxy can't be a mesh-native service. */
-          readonly native?: boolean;
-          /** Must be omitted, because a sidecar can't have its own sidecar. */
-          readonly sidecar_service?: Readonly<Record<string, unknown>>;
-        };
-      };
-    };
-  }[];
+  readonly services?: readonly ServiceSettings[];
   /** Minimum TTL for new sessions. Shorter TTLs make clients renew their sessions more often. Default: "10s". */
   readonly session_ttl_min?: string;
   /** Stops on SIGINT (Ctrl-C) without leaving the cluster. Default: true for servers, false for clients. */
@@ -2120,3 +750,306 @@ export interface Settings {
   /** Commands to run or URLs to call when watched data changes. */
   readonly watches?: readonly Readonly<Record<string, unknown>>[];
 }
+
+type ServiceSettings = {
+  /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+  readonly kind?: string;
+  /** The ID of the service instance, which is unique on its node. Default: the service name. */
+  readonly id?: string;
+  /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
+  readonly name?: string;
+  /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
+  readonly tags?: readonly string[];
+  /** The instance's IP address or hostname. If empty, clients use the node's address. */
+  readonly address?: string;
+  /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+  readonly tagged_addresses?: Readonly<Record<string, {
+    /** The instance's IP address or hostname on the network identified by the tag. */
+    readonly address?: string;
+    /** The instance's port at this tagged address. */
+    readonly port?: number;
+  }>>;
+  /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
+  readonly meta?: Readonly<Record<string, string>>;
+  /** The port that the instance listens on. If `ports` is set, this is the default port. */
+  readonly port?: number;
+  /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
+  readonly ports?: readonly {
+    /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
+    readonly name?: string;
+    /** The port number, which must be greater than 0. */
+    readonly port?: number;
+    /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
+    readonly default?: boolean;
+  }[];
+  /** The path of the Unix socket that the instance listens on, instead of an address and port. */
+  readonly socket_path?: string;
+  /** A health check for the agent to run on the instance. */
+  readonly check?: CheckSettings;
+  /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
+  readonly checks?: readonly CheckSettings[];
+  /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
+  readonly token?: string;
+  /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
+  readonly weights?: {
+    /** The instance's weight while all its checks pass, from 1 to 65535. */
+    readonly passing?: number;
+    /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
+    readonly warning?: number;
+  };
+  /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+  readonly enable_tag_override?: boolean;
+  /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
+  readonly proxy?: ProxySettings;
+  /** The region and zone where the instance runs. Informational only. */
+  readonly locality?: {
+    /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
+    readonly region?: string;
+    /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
+    readonly zone?: string;
+  };
+  /** How the service participates in the service mesh, which encrypts and authorizes connections between services. */
+  readonly connect?: {
+    /** If true, the service handles mesh certificates itself and doesn't need a proxy. Default: false. */
+    readonly native?: boolean;
+    /** Registers a sidecar proxy along with the service. An empty block is enough: the proxy is named `NAME-sidecar-proxy`, inherits the service's address, tags and metadata, and gets two checks and a port starting at `ports.sidecar_min_port`. The block accepts all service fields except `id`. */
+    readonly sidecar_service?: {
+      /** The instance's role: empty for an ordinary service, `connect-proxy` for a mesh proxy, or `mesh-gateway`, `ingress-gateway`, `terminating-gateway` or `api-gateway`. */
+      readonly kind?: string;
+      /** The ID of the service instance, which is unique on its node. Default: the service name. */
+      readonly id?: string;
+      /** The service name, shared by all of its instances and used for lookups. Required. Use only letters, digits and `-` so the name is valid in DNS. */
+      readonly name?: string;
+      /** Labels for the instance, such as `primary` or `v2`. Clients can filter by tag with the `tag` parameter or by looking up `TAG.NAME.service.consul`. */
+      readonly tags?: readonly string[];
+      /** The instance's IP address or hostname. If empty, clients use the node's address. */
+      readonly address?: string;
+      /** Additional addresses for the instance, keyed by a tag such as `wan` or `lan_ipv6`. With `translate_wan_addrs`, clients in other datacenters get the `wan` address. */
+      readonly tagged_addresses?: Readonly<Record<string, {
+        /** The instance's IP address or hostname on the network identified by the tag. */
+        readonly address?: string;
+        /** The instance's port at this tagged address. */
+        readonly port?: number;
+      }>>;
+      /** Up to 64 key/value pairs describing the instance, such as its version. Keys can contain up to 128 letters, digits, hyphens and underscores, and values can be up to 512 bytes. */
+      readonly meta?: Readonly<Record<string, string>>;
+      /** The port that the instance listens on. If `ports` is set, this is the default port. */
+      readonly port?: number;
+      /** Named ports for an instance that listens on more than one. Exactly one must be the default. */
+      readonly ports?: readonly {
+        /** The name of the port, such as `http` or `metrics`. It must be unique within the instance. */
+        readonly name?: string;
+        /** The port number, which must be greater than 0. */
+        readonly port?: number;
+        /** If true, this port is used when a client doesn't request one by name. Exactly one port must be the default. */
+        readonly default?: boolean;
+      }[];
+      /** The path of the Unix socket that the instance listens on, instead of an address and port. */
+      readonly socket_path?: string;
+      /** A health check for the agent to run on the instance. */
+      readonly check?: CheckSettings;
+      /** A list of health checks to run in addition to `check`. The worst status determines the instance's health. */
+      readonly checks?: readonly CheckSettings[];
+      /** The ACL token used to sync the instance to the catalog. It needs `service:write` on the service. When you register over HTTP, the request's token takes precedence. */
+      readonly token?: string;
+      /** The instance's weights in DNS SRV records, which clients can use for weighted load balancing. Default: 1 for both. */
+      readonly weights?: {
+        /** The instance's weight while all its checks pass, from 1 to 65535. */
+        readonly passing?: number;
+        /** The instance's weight while any of its service or node checks is in the warning state, from 0 to 65535. */
+        readonly warning?: number;
+      };
+      /** If true, external tools can change the instance's tags in the catalog, and its agent adopts them. If false (the default), the agent restores its own tags. */
+      readonly enable_tag_override?: boolean;
+      /** Settings for a mesh proxy or gateway. Ordinary services don't need them. */
+      readonly proxy?: ProxySettings;
+      /** The region and zone where the instance runs. Informational only. */
+      readonly locality?: {
+        /** The name of the region, such as `eu-west-1`. Informational only; it doesn't affect routing. */
+        readonly region?: string;
+        /** The name of the zone within the region, such as `eu-west-1a`. Informational only; it doesn't affect routing. */
+        readonly zone?: string;
+      };
+      /** A sidecar is a proxy, so it can neither be native nor have a sidecar. Leave this block out. */
+      readonly connect?: {
+        /** Must be false, because a proxy can't be a mesh-native service. */
+        readonly native?: boolean;
+        /** Must be omitted, because a sidecar can't have its own sidecar. */
+        readonly sidecar_service?: Readonly<Record<string, unknown>>;
+      };
+    };
+  };
+};
+
+type CheckSettings = {
+  /** The ID of the check, which is unique on its node. Defaults to the check's name. Within a service, it defaults to `service:ID`, followed by `:1`, `:2` and so on if the service has several checks. */
+  readonly id?: string;
+  /** A human-readable name for the check. Required for standalone checks. Within a service, the default is `Service 'NAME' check`. */
+  readonly name?: string;
+  /** Free-form notes, such as what the check tests. Informational only. */
+  readonly notes?: string;
+  /** The ID of the local instance being checked. If empty, this is a node check, which affects every instance on the node. A check inside a service definition always belongs to that service. */
+  readonly service_id?: string;
+  /** The ACL token used to sync the check to the catalog. A check inside a service defaults to the service's token. When you register over HTTP, the request's token takes precedence. */
+  readonly token?: string;
+  /** The check's initial status: `passing`, `warning` or `critical` (the default). */
+  readonly status?: string;
+  /** Makes this a script check, which runs this command and its arguments without a shell. Exit code 0 is passing, 1 is a warning, and anything else is critical. The agent needs `enable_script_checks`, or `enable_local_script_checks` for checks in its configuration files. */
+  readonly args?: readonly string[];
+  /** Makes this an HTTP check, which requests this URL. A status from 200 to 299 is passing, 429 is a warning, and any other result is critical. */
+  readonly http?: string;
+  /** The headers that an HTTP check sends. Each name maps to a list of values. */
+  readonly header?: Readonly<Record<string, readonly string[]>>;
+  /** The request method for an HTTP check. Default: `GET`. */
+  readonly method?: string;
+  /** The body that an HTTP check sends with each request. Default: none. */
+  readonly body?: string;
+  /** The maximum check output to keep, in bytes. It can only lower the agent's `check_output_max_size`, which is also the default (4096). */
+  readonly output_max_size?: number;
+  /** If true, an HTTP check does not follow redirects, so a redirect is critical. Default: false. */
+  readonly disable_redirects?: boolean;
+  /** Makes this a TCP check, which connects to this `host:port`. The check passes if the connection is accepted, and is critical otherwise. */
+  readonly tcp?: string;
+  /** If true, a TCP check also requires a successful TLS handshake. Default: false. */
+  readonly tcp_use_tls?: boolean;
+  /** Makes this a UDP check, which sends an empty datagram to this `host:port`. The check is critical if the host is unknown or the port is reported as closed. Otherwise it passes, whether or not there's a response. */
+  readonly udp?: string;
+  /** The time from the end of one run to the start of the next, such as `10s`. Required for all checks except TTL and alias checks. The minimum is 1 second. */
+  readonly interval?: string;
+  /** Makes this a Docker check, which runs `args` inside the container with this ID or name. The agent reaches Docker at `DOCKER_HOST` or its default socket. */
+  readonly docker_container_id?: string;
+  /** Has no effect, because a Docker check runs `args` without a shell. Accepted for compatibility with existing definitions. */
+  readonly shell?: string;
+  /** Makes this a gRPC check, which calls the standard gRPC health service at `host:port`, or at `host:port/service` for one service. Only a `SERVING` response passes. */
+  readonly grpc?: string;
+  /** If true, a gRPC check connects with TLS. Default: false. */
+  readonly grpc_use_tls?: boolean;
+  /** Makes this an HTTP/2 ping check, which connects to this `host:port` and passes if the server acknowledges a PING frame. */
+  readonly h2ping?: string;
+  /** If false, an HTTP/2 ping check connects without TLS. Default: true. */
+  readonly h2ping_use_tls?: boolean;
+  /** Checks the systemd unit or Windows service with this name. A running service is passing, one that's starting or stopping is a warning, and anything else is critical. */
+  readonly os_service?: string;
+  /** The server name that a TLS check sends and expects in the target's certificate. Default: the target's host. */
+  readonly tls_server_name?: string;
+  /** If true, a TLS check skips verification of the target's certificate. Default: false. */
+  readonly tls_skip_verify?: boolean;
+  /** Makes this an alias check, which mirrors the worst status among this node's checks in the catalog. With `alias_service`, that instance's checks are included too. */
+  readonly alias_node?: string;
+  /** Makes this an alias check, which mirrors the worst check status of the instance with this ID and its node. The instance is on this agent unless `alias_node` is set. */
+  readonly alias_service?: string;
+  /** How long a run can take before it's stopped and treated as a failure. Default: 10 seconds; 30 seconds for script and OS service checks, and 5 minutes for Docker checks. */
+  readonly timeout?: string;
+  /** Makes this a TTL check with the given duration, such as `30s`. The app reports its own status, for example with `PUT /v1/agent/check/pass/ID`. The check becomes critical if no report arrives in time. Can't be combined with `interval`. */
+  readonly ttl?: string;
+  /** The number of consecutive successful runs required before the status changes. Warnings are treated as successes. Default: 0, so the first success takes effect. Doesn't apply to TTL or alias checks. */
+  readonly success_before_passing?: number;
+  /** The number of consecutive failures before the check enters the warning state. Can't exceed `failures_before_critical`, and defaults to that value, which skips the warning state. */
+  readonly failures_before_warning?: number;
+  /** The number of consecutive failures before the check becomes critical. Default: 0, so the first failure takes effect. Doesn't apply to TTL or alias checks. */
+  readonly failures_before_critical?: number;
+  /** A startup grace period during which failures are ignored, giving a slow service time to start. The first success ends the period. A TTL check's first expiry is deferred until the period is over. Default: none. */
+  readonly start_period?: string;
+  /** The delay before the first run of a check with an `interval`. Default: a time within the first interval, chosen so that checks don't all run at once. */
+  readonly initial_delay?: string;
+  /** If the check stays critical for this long, the agent deregisters its service instance and all its checks. The minimum is 1 minute, and the agent looks for these checks every 30 seconds. Default: never. */
+  readonly deregister_critical_service_after?: string;
+};
+
+type ProxySettings = {
+  /** The name of the service that this proxy represents in the mesh. Required for a `connect-proxy`. For a sidecar, defaults to its service's name. */
+  readonly destination_service_name?: string;
+  /** The ID of the local instance that this proxy represents. For a sidecar, defaults to its service's ID. */
+  readonly destination_service_id?: string;
+  /** The address to forward incoming connections to. Default: `127.0.0.1`. */
+  readonly local_service_address?: string;
+  /** The port to forward incoming connections to. For a sidecar, defaults to its service's port. */
+  readonly local_service_port?: number;
+  /** The path of a Unix socket to forward incoming connections to, instead of an address and port. */
+  readonly local_service_socket_path?: string;
+  /** How the service reaches other services. With `direct` (the default), it connects to the local ports of its upstreams. With `transparent`, firewall rules redirect all its connections to the proxy. */
+  readonly mode?: string;
+  /** Settings that apply when the proxy is in `transparent` mode. */
+  readonly transparent_proxy?: {
+    /** The port on which the proxy receives its service's redirected outbound connections. Default: 15001. */
+    readonly outbound_listener_port?: number;
+    /** If true, transparent proxies can dial individual instances by IP address, in addition to using the service's virtual IP. Default: false. */
+    readonly dialed_directly?: boolean;
+  };
+  /** With `strict` (the default), the proxy accepts only clients with a mesh certificate. With `permissive`, a transparent proxy also forwards plaintext connections without enforcing intentions, if the `mesh` entry allows it. */
+  readonly mutual_tls_mode?: string;
+  /** Makes Envoy log each connection or request. */
+  readonly access_logs?: {
+    /** If true, the proxy writes a line for each request or connection. Default: false. */
+    readonly enabled?: boolean;
+    /** If true, the proxy doesn't log connections it rejects because they match none of its destinations. Default: false. */
+    readonly disable_listener_logs?: boolean;
+    /** Where the proxy writes the log: `stdout` (the default), `stderr` or `file`. */
+    readonly type?: string;
+    /** The path of the log file on the proxy's machine. Required when `type` is `file`, and not allowed otherwise. */
+    readonly path?: string;
+    /** A JSON object, as a string, that defines each line's fields using Envoy variables, such as `%START_TIME%`. Default: a JSON line with 24 common fields. */
+    readonly json_format?: string;
+    /** A plain text format for each line, using Envoy variables. Can't be combined with `json_format`. */
+    readonly text_format?: string;
+  };
+  /** Extensions that modify the Envoy sidecar configuration, applied in order. Setting them requires `mesh:write`. */
+  readonly envoy_extensions?: readonly Readonly<Record<string, unknown>>[];
+  /** Additional proxy settings, such as `protocol`, `bind_address` and `local_connect_timeout_ms`. They override config entries. The proxy settings reference explains each key. */
+  readonly config?: Readonly<Record<string, unknown>>;
+  /** The services that this service calls. For each one, the proxy listens on a local port and forwards connections to a healthy instance. */
+  readonly upstreams?: readonly {
+    /** What `destination_name` refers to: `service` (the default) or `prepared_query`. */
+    readonly destination_type?: string;
+    /** Rollcall has no namespaces, so this field must be empty or `default`. */
+    readonly destination_namespace?: string;
+    /** The name of the service or prepared query to forward connections to. Required. */
+    readonly destination_name?: string;
+    /** The datacenter to look up the destination in. Default: the proxy's own datacenter. */
+    readonly datacenter?: string;
+    /** The IP address on which the proxy listens for connections to this upstream. Default: `127.0.0.1`. */
+    readonly local_bind_address?: string;
+    /** The local port that the service uses to reach this upstream. Either this field or `local_bind_socket_path` is required. */
+    readonly local_bind_port?: number;
+    /** Additional proxy settings for this upstream, such as `protocol`, `connect_timeout_ms`, `limits` and `passive_health_check`. The proxy settings reference explains each key. */
+    readonly config?: Readonly<Record<string, unknown>>;
+    /** Whether connections to other datacenters and peers pass through mesh gateways. */
+    readonly mesh_gateway?: {
+      /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
+      readonly mode?: string;
+    };
+    /** The name of the peer cluster that exports the destination. Can't be combined with `datacenter`. */
+    readonly destination_peer?: string;
+    /** Rollcall has no admin partitions, so this field must be empty or `default`. */
+    readonly destination_partition?: string;
+    /** The path of a Unix socket on which the proxy listens for this upstream, instead of `local_bind_port`. */
+    readonly local_bind_socket_path?: string;
+    /** The file mode for `local_bind_socket_path`, in octal, such as `0600`. */
+    readonly local_bind_socket_mode?: string;
+    /** Named ports aren't supported in the mesh. The field is stored, but a proxy that sets it receives no configuration. */
+    readonly destination_port?: string;
+  }[];
+  /** Whether connections to other datacenters and peers pass through mesh gateways. */
+  readonly mesh_gateway?: {
+    /** With `local`, connections go through a mesh gateway in the caller's datacenter first. With `remote`, they go straight to a mesh gateway in the destination's datacenter. With `none`, they go straight to the instance. If empty, the mode is inherited from a broader setting, falling back to `none`. */
+    readonly mode?: string;
+  };
+  /** Exposes individual HTTP paths, such as health check and metrics endpoints, to clients outside the mesh. */
+  readonly expose?: {
+    /** If true, the agent runs the service's HTTP and gRPC checks through the proxy, on ports starting at `ports.expose_min_port`. TLS checks still run directly. Default: false. */
+    readonly checks?: boolean;
+    /** Has no effect, as in Consul. Each exposed path has its own `listener_port`. */
+    readonly port?: number;
+    /** The HTTP paths that the proxy serves without TLS or intentions, each on its own port. */
+    readonly paths?: readonly {
+      /** The exact HTTP path to expose, such as `/metrics`. Required. */
+      readonly path?: string;
+      /** The port on which the service itself serves this path. */
+      readonly local_path_port?: number;
+      /** The port on which the proxy serves this path. Each exposed path needs its own port. Required. */
+      readonly listener_port?: number;
+      /** The protocol of the exposed path: `http` (the default) or `http2`. */
+      readonly protocol?: string;
+    }[];
+  };
+};

@@ -6,8 +6,8 @@
  * one. For a peer that is in the Raft configuration already, gossip shows only that it is running,
  * because any member can forge a version. The catalog and the data directory show that it is old.
  *
- * - A server that finds an old peer running within a minute of its start stops. A server that has run
- *   for longer does not, because the return of an old peer would then stop all servers at once.
+ * - A server stops if it finds an old peer running within a minute of its start. Later it does not,
+ *   because the return of an old peer would then stop all servers at once.
  * - A leader writes nothing while it has an old peer. It removes that peer, which can join again
  *   after its upgrade. If the cluster's quorum needs a running old peer, the leader stops instead.
  */

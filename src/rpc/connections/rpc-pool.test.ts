@@ -137,18 +137,18 @@ test("uses one connection for all calls to a server", async () => {
 });
 
 test.each([
-  { program: "Consul", Features: {}, first: "PreparedQuery.List" },
-  { program: "Rollcall", Features: { pv: 1 }, first: "Peering.List" },
-])("sends $program no RPC for peerings that it does not have", async ({ Features, first }) => {
+  { program: "Consul", Features: {}, sent: [] },
+  { program: "Rollcall", Features: { pv: 1 }, sent: ["Peering.List"] },
+])("sends $program no RPC for peerings that it does not have", async ({ Features, sent }) => {
   const methods: string[] = [];
   const { clock, pool } = await startPool(async (method) => {
     methods.push(method);
     throw new RollcallError("net/dial", "failed");
   });
-  // This server closes connections for gRPC.
+  // Consul gets the call by gRPC, for which this server closes the connection.
   const server = { ...SERVER, tags: { Features } };
   await clock.until(errorOf(pool.call(server, "Peering.List", DEFAULT_QUERY)));
-  expect(methods).toEqual([first]);
+  expect(methods).toEqual(sent);
 });
 
 test("thousands of blocking queries leave streams for other calls", async () => {

@@ -27,8 +27,8 @@ const inGroups = (stages: readonly Stage[]): Stage[][] => [
 
 const quickSuite = (): Suite => ({
   groups: [
-    stagesOf(filesUpTo("quick"), { tagFilters: filtersUpTo("quick"), env: { FUZZ_RUNS } }).map(
-      (stage) => (stage.kind === "simulations" ? { ...stage, env: { SEED, SEEDS } } : stage),
+    stagesOf(filesUpTo("quick"), { tagFilters: filtersUpTo("quick") }).map((stage) =>
+      stage.kind === "simulations" ? { ...stage, env: { SEED, SEEDS } } : stage,
     ),
   ],
   isQuiet: true,
@@ -37,9 +37,7 @@ const quickSuite = (): Suite => ({
 
 /** The gate has the tests of the quick suite too, so that it loads each file once. */
 const ciSuite = (): Suite => ({
-  groups: inGroups(
-    stagesOf(filesUpTo("ci"), { tagFilters: filtersUpTo("ci"), env: { FUZZ_RUNS } }),
-  ),
+  groups: inGroups(stagesOf(filesUpTo("ci"), { tagFilters: filtersUpTo("ci") })),
   isQuiet: true,
   isStrict: true,
   // The build and the checks take the rest of the gate's 12 minutes.
@@ -47,9 +45,7 @@ const ciSuite = (): Suite => ({
 });
 
 const extendedSuite = (): Suite => ({
-  groups: inGroups(
-    stagesOf(filesUpTo("extended"), { tagFilters: filtersFor("extended"), env: { FUZZ_RUNS } }),
-  ),
+  groups: inGroups(stagesOf(filesUpTo("extended"), { tagFilters: filtersFor("extended") })),
   isQuiet: true,
   isStrict: true,
   budget: { minutes: 40, listedFiles: 30 },
@@ -66,13 +62,12 @@ const nightlySuite = (): Suite => ({
  * minutes, so they run only in a file that has no others, or with `--tags-filter=nightly`.
  */
 function allTests(hasTagFilter: boolean): Suite {
-  const env = { FUZZ_RUNS };
-  if (hasTagFilter) return { groups: inGroups(stagesOf(listTestFiles(), { env })) };
+  if (hasTagFilter) return { groups: inGroups(stagesOf(listTestFiles())) };
   const nightly = listTestFiles().filter(({ tags }) => isAfter("extended", tags));
   return {
     groups: inGroups([
-      ...stagesOf(filesUpTo("extended"), { tagFilters: filtersUpTo("extended"), env }),
-      ...stagesOf(nightly, { env }).map((stage) => ({ ...stage, name: `nightly-${stage.name}` })),
+      ...stagesOf(filesUpTo("extended"), { tagFilters: filtersUpTo("extended") }),
+      ...stagesOf(nightly).map((stage) => ({ ...stage, name: `nightly-${stage.name}` })),
     ]),
   };
 }
@@ -84,6 +79,13 @@ const SUITES: Readonly<Record<string, () => Suite>> = {
   nightly: nightlySuite,
 } satisfies Record<SuiteName, unknown>;
 
+/** Gives the fuzz tests few inputs. Tests with real programs have their own, smaller defaults. */
+const withShortFuzzing = (stage: Stage): Stage =>
+  stage.kind === "unit" ? { ...stage, env: { FUZZ_RUNS } } : stage;
+
 /** Returns the suite that Vitest's `--mode` flag selects. Any other mode has all tests. */
-export const suiteOf = (mode: string, { hasTagFilter = false } = {}): Suite =>
-  SUITES[mode]?.() ?? allTests(hasTagFilter);
+export function suiteOf(mode: string, { hasTagFilter = false } = {}): Suite {
+  const suite = SUITES[mode]?.() ?? allTests(hasTagFilter);
+  if (mode === "nightly") return suite;
+  return { ...suite, groups: suite.groups.map((stages) => stages.map(withShortFuzzing)) };
+}

@@ -141,7 +141,7 @@ const ODD_VALUES: Partial<Record<KeyType, readonly unknown[]>> = {
   map: [{ a: "" }, { "a b": "c\n" }],
 };
 
-test("an odd value of any key is valid for both, or for none", { tags: "ci" }, async () => {
+test("an odd value of any key is valid for both, or for none", { tags: "extended" }, async () => {
   await loadServer();
   const differences: string[] = [];
   let validCount = 0;

@@ -2,7 +2,7 @@
  * What `usage graph`, `status` and notifications say about services that call each other through
  * `rollcall run -upstream`, with tokens from `secure add-service`, in virtual time.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, onTestFinished, test } from "vitest";
 import { startReceiver } from "../../agent/notify/testkit.ts";

@@ -2,7 +2,7 @@
  * What `status`, `health` and notifications say about apps under `rollcall run`, with a server, a
  * client agent and real wrappers in virtual time.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, onTestFinished, test } from "vitest";
 import { startReceiver } from "../../agent/notify/testkit.ts";

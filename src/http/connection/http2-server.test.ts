@@ -128,7 +128,7 @@ test("a blocking query ends when the client resets its stream, or closes the con
   await once(blocked[1] as AbortSignal, "abort");
 });
 
-test("sends many large responses at the same time", { tags: "ci" }, async () => {
+test("sends many large responses at the same time", { tags: "extended" }, async () => {
   const request = { path: "/v1/kv/large?raw" };
   await once(client, "remoteSettings");
   const responses = await Promise.all(Array.from({ length: 400 }, () => responseTo(request)));
@@ -206,7 +206,7 @@ test("closes a connection that sends a body in frames of one byte", async () => 
 
 test(
   "accepts any number of requests with small bodies on one connection",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     for (let i = 0; i < 600; i++) await responseTo({ method: "PUT", path: "/v1/kv/a", body: "v" });
     expect(written).toHaveLength(600);

@@ -165,7 +165,7 @@ test("a cached result follows the system metadata that it has read", () => {
   expect(read()).toEqual([undefined]);
 });
 
-test("10,000 later deletions displace only temporary marks", { tags: "ci" }, async () => {
+test("10,000 later deletions displace only temporary marks", { tags: "extended" }, async () => {
   const cluster = await createCluster();
   const createAndDelete = async (SecretID: string, fields: Partial<AclToken> = {}) => {
     await cluster.addToken({ SecretID, ...fields });

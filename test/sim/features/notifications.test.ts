@@ -1,4 +1,4 @@
-/** @module-tag ci */
+/** @module-tag extended */
 import { expect, test, vi } from "vitest";
 import type { Observation } from "../../../src/agent/notify/open-problems.ts";
 import { Receiver } from "../../../src/agent/notify/receiver.ts";

@@ -1,4 +1,4 @@
-/** @module-tag ci */
+/** @module-tag extended */
 import { expect, test, vi } from "vitest";
 import { ServerRuns } from "../../../src/server/usage/server-runs.ts";
 import { ServerUsage } from "../../../src/server/usage/server-usage.ts";
@@ -22,17 +22,25 @@ testSeeds(
   },
 );
 
-test("is exact once a new server has learned that another one left", { tags: "ci" }, async () => {
-  const counts = await runSeeds({ from: 836_533_635_649, count: 1 });
-  expect(counts).toMatchObject({ replacement: 1, restart: 2 });
-  expect(counts["unknown"]).toBeUndefined();
-});
+test(
+  "is exact once a new server has learned that another one left",
+  { tags: "extended" },
+  async () => {
+    const counts = await runSeeds({ from: 836_533_635_649, count: 1 });
+    expect(counts).toMatchObject({ replacement: 1, restart: 2 });
+    expect(counts["unknown"]).toBeUndefined();
+  },
+);
 
-test("is exact once each server has learned that a leave is complete", { tags: "ci" }, async () => {
-  const counts = await runSeeds({ from: 901_631_109_836, count: 1 });
-  expect(counts).toMatchObject({ replacement: 3 });
-  expect(counts["unknown"]).toBeUndefined();
-});
+test(
+  "is exact once each server has learned that a leave is complete",
+  { tags: "extended" },
+  async () => {
+    const counts = await runSeeds({ from: 901_631_109_836, count: 1 });
+    expect(counts).toMatchObject({ replacement: 3 });
+    expect(counts["unknown"]).toBeUndefined();
+  },
+);
 
 test("is safe if a restarted server is lost just after it has caught up", async () => {
   const counts = await runSeeds({ from: 987_661_490_122, count: 1 });

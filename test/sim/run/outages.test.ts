@@ -2,7 +2,7 @@
  * No fault of the agent, the servers, the token or the keys stops an app, hides a healthy one, or
  * keeps one from starting.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { SimWrapper } from "../../../src/cli/run/testkit.ts";

@@ -2,7 +2,7 @@
  * Rolls out random good and bad settings during leader changes, partitions, agent crashes and
  * killed wrappers.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect } from "vitest";
 import type { SimWrapper } from "../../../src/cli/run/testkit.ts";

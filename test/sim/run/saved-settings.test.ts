@@ -1,7 +1,7 @@
 /**
  * Saved settings outlive the flags and the cluster that they came from.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { SimWrapper } from "../../../src/cli/run/testkit.ts";

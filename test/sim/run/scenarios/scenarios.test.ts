@@ -1,7 +1,7 @@
 /**
  * Runs each rollout scenario against the real wrapper, and compares the outcome with the design.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { testSeeds } from "../../harness/seed-tests.ts";

@@ -289,7 +289,7 @@ function structSchema(
     type: "object",
     properties,
     ...(required === undefined || required.length === 0 ? {} : { required }),
-    additionalProperties: false,
+    additionalProperties: field.additionalProperties === true,
   };
   // The description belongs to the field, so it stays outside of the component that many fields
   // share.

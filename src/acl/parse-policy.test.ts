@@ -122,7 +122,7 @@ function fuzzText(random: SimRandom, i: number): string {
   return i % 4 === 1 ? text : mutate(text, random, 2);
 }
 
-test("no random or mutated rule text crashes the parser", { tags: ["fuzz", "ci"] }, () => {
+test("no random or mutated rule text crashes the parser", { tags: ["fuzz", "extended"] }, () => {
   const random = new SimRandom("acl rules");
   let rejected = 0;
   for (let i = 0; i < RUNS; i++) {
@@ -143,18 +143,22 @@ test("no random or mutated rule text crashes the parser", { tags: ["fuzz", "ci"]
 });
 
 /** Repeating a part of a text finds patterns that take more time than their length explains. */
-test("repeated parts of rule texts are parsed in linear time", { tags: ["fuzz", "ci"] }, () => {
-  const random = new SimRandom("long acl rules");
-  const length = 100_000;
-  for (let i = 0; i < RUNS / 1000; i++) {
-    const text = fuzzText(random, i);
-    const from = random.between(0, text.length);
-    const part = text.slice(from, from + random.between(1, 30)) || " ";
-    const long = text.slice(0, from) + part.repeat(length / part.length) + text.slice(from);
-    // 10 ms are usual. Quadratic time would be several seconds.
-    expect(cpuSecondsToParse(long), JSON.stringify([text, part])).toBeLessThan(2);
-  }
-});
+test(
+  "repeated parts of rule texts are parsed in linear time",
+  { tags: ["fuzz", "extended"] },
+  () => {
+    const random = new SimRandom("long acl rules");
+    const length = 100_000;
+    for (let i = 0; i < RUNS / 1000; i++) {
+      const text = fuzzText(random, i);
+      const from = random.between(0, text.length);
+      const part = text.slice(from, from + random.between(1, 30)) || " ";
+      const long = text.slice(0, from) + part.repeat(length / part.length) + text.slice(from);
+      // 10 ms are usual. Quadratic time would be several seconds.
+      expect(cpuSecondsToParse(long), JSON.stringify([text, part])).toBeLessThan(2);
+    }
+  },
+);
 
 function cpuSecondsToParse(text: string): number {
   const cpuSeconds = startCpuTimer();
@@ -189,7 +193,7 @@ const JSON_PIECES = [
 test.each([
   ...HCL_PIECES.map((piece) => ["", piece] as const),
   ...JSON_PIECES.map((piece) => ["{", piece] as const),
-])("parses %j and repetitions of %j in linear time", { tags: "ci" }, (start, piece) => {
+])("parses %j and repetitions of %j in linear time", { tags: "extended" }, (start, piece) => {
   const repeated = start + piece.repeat(1_000_000 / piece.length);
   const cpuSeconds = startCpuTimer();
   for (const text of [repeated, `a = "${repeated}`, `{"a":"${repeated}`]) {

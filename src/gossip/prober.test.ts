@@ -107,7 +107,7 @@ test("piggybacks broadcasts only on the first ping of a probe", async () => {
 
 test(
   "at 30 % packet loss, repeated pings avoid most false suspicions",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const countSuspicions = async (profile: typeof SIM_PROFILE): Promise<number> => {
       let suspicions = 0;

@@ -1,4 +1,4 @@
-/** @module-tag ci */
+/** @module-tag extended */
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { int, jsonEncoder, list, struct, text, type Static } from "../model/index.ts";
@@ -43,7 +43,7 @@ test("encodes a long text once for all clients, also if the first one disconnect
   expect(body.encode(0, cache)).toBe(encoded);
 });
 
-test("refuses a body above 512 MB", { tags: "ci" }, async () => {
+test("refuses a body above 512 MB", { tags: "extended" }, async () => {
   const Names = Array<string>(600).fill("x".repeat(1024 * 1024));
   const encoding = bodyOf({ Names, Numbers: [] }).encode(0) as LargeEncoding;
   await expect(encoding(async () => {})).rejects.toThrow("(limit: reply_size)");

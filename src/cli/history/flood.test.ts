@@ -91,7 +91,7 @@ async function start(hcl = HCL) {
 
 test(
   "the rows, the undo and the audit records of another team survive",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     await using lab = await start();
     const { agent, send, history } = lab;

@@ -64,7 +64,7 @@ test("rejects integers with a million digits at once", () => {
   }
 });
 
-test("parses repeated blocks in linear time", { tags: "ci" }, () => {
+test("parses repeated blocks in linear time", { tags: "extended" }, () => {
   const cpuSeconds = startCpuTimer();
   const blocks = parseHcl("a { b = 1 }\n".repeat(100_000)).entries.get("a");
   expect(blocks?.kind === "list" ? blocks.items.length : 0).toBe(100_000);
@@ -104,7 +104,7 @@ function formatValue(value: Plain): string {
   return `{ ${items.join("\n")} }`;
 }
 
-test("parses the object that it printed", { tags: "ci" }, () => {
+test("parses the object that it printed", { tags: "extended" }, () => {
   fc.assert(
     fc.property(object, (map) => {
       const document = Object.entries(map)
@@ -118,7 +118,7 @@ test("parses the object that it printed", { tags: "ci" }, () => {
   );
 });
 
-test("parses JSON like JSON.parse", { tags: "ci" }, () => {
+test("parses JSON like JSON.parse", { tags: "extended" }, () => {
   fc.assert(
     fc.property(object, fc.nat({ max: 3 }), (map, indent) => {
       const document = JSON.stringify(map, null, indent);
@@ -131,7 +131,7 @@ test("parses JSON like JSON.parse", { tags: "ci" }, () => {
   );
 });
 
-test("rejects JSON that JSON.parse rejects", { tags: "ci" }, () => {
+test("rejects JSON that JSON.parse rejects", { tags: "extended" }, () => {
   fc.assert(
     fc.property(mutated('{"a": [1, -2.5e3, true, null], "b": {"c\\u00e9": "\\n"}}'), (document) => {
       let expected: unknown;
@@ -203,7 +203,7 @@ function mutate(sample: string, chance: SimRandom): string {
 
 test.each(["hcl", "json"] as const)(
   "no mutated document crashes the %s parser",
-  { tags: ["fuzz", "ci"] },
+  { tags: ["fuzz", "extended"] },
   (format) => {
     const parse = format === "hcl" ? parseHcl : parseJson;
     const chance = new SimRandom("fuzz");

@@ -119,7 +119,7 @@ test.each<[name: string, entries: readonly object[]]>([
       },
     ],
   ],
-])("refuses %s", { tags: "ci" }, (_name, written) => {
+])("refuses %s", { tags: "extended" }, (_name, written) => {
   const entries = new EntryList();
   entries.put(HTTP);
   expect(written.map((entry) => entries.put(entry).body).join("\n")).toContain(TOO_LARGE);
@@ -132,7 +132,7 @@ test.each([
     "a chain of redirects",
     { Targets: names(2000, "dc").map((Datacenter) => ({ Service: "r99", Datacenter })) },
   ],
-])("refuses a chain whose failover targets repeat %s", { tags: "ci" }, (_, failover) => {
+])("refuses a chain whose failover targets repeat %s", { tags: "extended" }, (_, failover) => {
   const entries = new EntryList();
   entries.put(HTTP);
   for (const [i, Name] of names(100, "r").entries()) {

@@ -239,7 +239,7 @@ describe("recovering a cluster", () => {
 
   test(
     "keeps all commands after a power failure at any call, and can be repeated",
-    { tags: "ci" },
+    { tags: "extended" },
     async () => {
       let calls = 1;
       for (let seed = 0; seed < 5; seed += 1) {

@@ -4,7 +4,7 @@
  * across many sectors that are torn in the middle, bodies of zeros that look like unwritten
  * sectors, and finally a bit flip. `SEED=7` selects other runs, `SIZE=10000` more.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import process from "node:process";
 import { expect, test } from "vitest";
@@ -31,7 +31,7 @@ const SEGMENT_BYTES = 12_000;
 
 test(
   "acknowledged entries survive every crash, and torn writes are not reported as corruption",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const seen = { survived: 0, lost: 0 };
     for (let run = 0; run < RUNS; run += 1) {

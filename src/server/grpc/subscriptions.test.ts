@@ -1,7 +1,7 @@
 /**
  * Subscriptions without a network: how much work they share, and how they end.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import protobuf from "protobufjs/light.js";
 import { afterEach, expect, test, vi } from "vitest";

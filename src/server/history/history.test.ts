@@ -235,7 +235,7 @@ test("a flood of values keeps its rows, and displaces neither smaller changes no
 test.each([
   ["a working disk", 129, 1],
   ["a hung disk", 0, 34],
-])("limits files and memory with %s", { tags: "ci" }, async (disk, filesMiB, memoryMiB) => {
+])("limits files and memory with %s", { tags: "extended" }, async (disk, filesMiB, memoryMiB) => {
   const { platform, store, history, ...server } = await start();
   using _hang = platform.disk.hang(() => disk === "a hung disk");
   for (let index = 1; index <= 280; index += 1) {
@@ -255,7 +255,7 @@ test.each([
   expect(await server.read()).toBe(Array.from({ length: 280 }, (_, at) => at + 1).join());
 });
 
-test("a burst within the limit has no gap on a slow disk", { tags: "ci" }, async () => {
+test("a burst within the limit has no gap on a slow disk", { tags: "extended" }, async () => {
   const { platform, store, ...server } = await start();
   using _hang = platform.disk.hang();
   for (let index = 1; index <= 60; index += 1) {

@@ -47,7 +47,7 @@ const nodeOp = (Verb: string, name: string, address = "10.0.0.1"): TxnOp => ({
   Node: { Verb, Node: nodeOf(registration(name, { address })) },
 });
 
-test("deletes 100,032 keys before an operation that can fail", { tags: "ci" }, () => {
+test("deletes 100,032 keys before an operation that can fail", { tags: "extended" }, () => {
   const store = new Store();
   transact(
     store,
@@ -63,7 +63,7 @@ test("deletes 100,032 keys before an operation that can fail", { tags: "ci" }, (
 
 test(
   "changes the case of a node with 60,000 checks, and deletes it before an operation that can fail",
-  { tags: "ci" },
+  { tags: "extended" },
   () => {
     const store = new Store();
     register(store, "n", { checks: listOf(60_000, (at) => ({ CheckID: `c${at}` })) });
@@ -74,7 +74,7 @@ test(
   },
 );
 
-test("rewrites the same records with each operation of a transaction", { tags: "ci" }, () => {
+test("rewrites the same records with each operation of a transaction", { tags: "extended" }, () => {
   const store = new Store();
   register(store, "n", { checks: listOf(1000, (at) => ({ CheckID: `c${at}` })) });
   const ops = listOf(63, (at) => nodeOp("set", at % 2 === 0 ? "N" : "n", `10.0.1.${at}`));

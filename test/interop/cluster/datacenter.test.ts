@@ -3,7 +3,7 @@
  * a service that is registered with one of them, until its agent fails.
  *
  * @module-tag dig
- * @module-tag ci
+ * @module-tag extended
  */
 import { beforeAll, expect, test } from "vitest";
 import { eventually, type AgentProcess, type Cluster } from "../harness/index.ts";

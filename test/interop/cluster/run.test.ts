@@ -1,7 +1,7 @@
 /**
  * A service under `rollcall run`, with a caller, on clusters of Rollcall and of Consul.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
  * DNS from feeds, and the age of feeds, in complete agents with ACLs that deny.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";

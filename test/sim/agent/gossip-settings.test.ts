@@ -1,7 +1,7 @@
 /**
  * The effect of each setting of the gossip pools, in complete agents on a simulated network.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { loadConfig } from "../../../src/config/index.ts";
@@ -287,7 +287,7 @@ test("both agents log a join with a wrong key, even if another address succeeds"
 
 test(
   "reconnect_timeout and reconnect_timeout_wan: the time until a failed member is removed",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     // Autopilot would remove a failed server at once.
     const timeouts = `reconnect_timeout = "1h", reconnect_timeout_wan = "2h"

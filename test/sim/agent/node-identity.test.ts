@@ -2,7 +2,7 @@
  * Clients that restart with another address, disk or name can rejoin, and the catalog lists them
  * only once.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import { simPlatform, type SimPlatform } from "../../../src/platform/sim/index.ts";

@@ -1,7 +1,7 @@
 /**
  * Settings that exist for the time when servers are unreachable, with ACLs that deny.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import { query, showMessage } from "../../../src/dns/testkit.ts";

@@ -1,7 +1,7 @@
 /**
  * The effect of each setting of servers, in complete agents on a simulated network.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { expect, test } from "vitest";
 import type { BackupStatus } from "../../../src/model/index.ts";
@@ -70,7 +70,7 @@ test("a small state gets an early snapshot, unless raft_snapshot_threshold is se
 
 test(
   "raft_trailing_logs is the number of log entries kept before a snapshot, in whole segments",
-  { tags: "ci" },
+  { tags: "extended" },
   async () => {
     const large = "x".repeat(500_000);
     for (const [trailing, isCut] of [

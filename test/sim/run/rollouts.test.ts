@@ -2,7 +2,7 @@
  * How the instances of a service roll out good and bad settings, with whole agents. `scenarios/`
  * has many more sequences, with light agents.
  *
- * @module-tag ci
+ * @module-tag extended
  */
 import { describe, expect, test } from "vitest";
 import type { SimWrapper } from "../../../src/cli/run/testkit.ts";

@@ -233,7 +233,7 @@ test("a restored store has the same state, and later commands have the same resu
 
 test.each(["service-defaults", "proxy-defaults"])(
   "restores %s whose keys are long integers",
-  { tags: "ci" },
+  { tags: "extended" },
   async (Kind) => {
     const Meta = { 10_000: "", 10_001: "", 10_002: "", 10_003: "" };
     // The record in a snapshot is a few bytes shorter than the command, so no limit may depend on
@@ -401,7 +401,7 @@ function recordedOperation(extensions: string): bigint {
 
 const FUZZ_RUNS = Number(process.env["FUZZ_RUNS"] ?? 300);
 
-test("any bytes are either a valid snapshot or malformed", { tags: "ci" }, async () => {
+test("any bytes are either a valid snapshot or malformed", { tags: "extended" }, async () => {
   const mutated = fc
     .array(fc.tuple(fc.nat(stateBin.length - 1), fc.nat(255)), { minLength: 1, maxLength: 6 })
     .map((changes) => {

@@ -94,7 +94,7 @@ export function oldServersVerdict(
   const names = old.map(({ Node }) => Node).join(", ");
   return {
     level: "warning",
-    text: `${datacenter} may not replicate intentions, so a new deny may have no effect there. Upgrade these servers to Consul 1.16: ${names}`,
+    text: `${datacenter} has servers that cannot replicate intentions, so a new deny from another datacenter may have no effect there. Upgrade them to Consul 1.16: ${names}`,
   };
 }
 

@@ -117,6 +117,9 @@ export function judgeReplication(facts: Facts): Findings | undefined {
     const text = judged.flatMap(({ all }) => all).find(({ ID }) => ID === id)?.Text;
     if (text !== undefined) return resolved(text);
     const datacenter = datacenters.value.find((one) => one.name === name.split("/")[0]);
+    if (id.startsWith("replication:old-servers") && datacenter?.consulServers?.length) {
+      return resolved(`${name} no longer has servers that are too old to replicate intentions`);
+    }
     return datacenter?.replications.error === undefined || id.startsWith("replication:unknown")
       ? undefined
       : UNKNOWN;

@@ -47,7 +47,10 @@ test("returns the same catalog until it changes", async () => {
 });
 
 test.for([
-  ["1.8.7", [expect.stringMatching(/^dc2 may not replicate intentions.* Consul 1.16: b$/)]],
+  [
+    "1.8.7",
+    [expect.stringMatching(/^dc2 has servers that cannot replicate intentions.* Consul 1.16: b$/)],
+  ],
   ["1.9.0", []],
   ["1.16.4", []],
 ] as const)("judges the replication into a datacenter of Consul %s", async ([version, texts]) => {
@@ -66,5 +69,11 @@ test.for([
   };
   const reader = new FactReader({ get, clock, isAnonymous: false });
   const facts = await clock.until(reader.read({ timeoutMs: 5000 }).complete);
-  expect(judgeReplication(facts)?.Problems.map(({ Text }) => Text)).toEqual(texts);
+  const findings = judgeReplication(facts);
+  expect(findings?.Problems.map(({ Text }) => Text)).toEqual(texts);
+
+  // A notification about the old servers ends once they are upgraded.
+  if (texts.length > 0) return;
+  const outcome = findings?.outcomeOf?.("dc2", "replication:old-servers/dc2");
+  expect(JSON.stringify(outcome)).toContain("dc2 no longer has servers that are too old");
 });

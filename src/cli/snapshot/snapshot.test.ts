@@ -71,8 +71,8 @@ test("inspect: prints the metadata", async () => {
   expect(stdout).toMatch(
     /^ ID +2-51-1795438476000\n Size +17767\n Index +51\n Term +2\n Version +1\n\n Type +Count +Size\n/,
   );
-  // The records, without the header of the state.
-  expect(stdout).toMatch(/\n Total +17\.3KB\n$/);
+  // As in Consul, the total includes the header of the state.
+  expect(stdout).toMatch(/\n Total +17\.4KB\n$/);
 });
 
 test("inspect: prints the space that keys use", async () => {

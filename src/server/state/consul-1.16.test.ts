@@ -59,12 +59,9 @@ function withoutZeros(value: unknown): unknown {
  */
 function recordsOf(state: Uint8Array): Map<string, string[]> {
   const records = new Map<string, string[]>();
-  const header = new MsgpackReader(state);
-  header.skip();
-  let at = header.offset;
-  const sink = snapshotRecords(({ type, sizeBytes, toJson }) => {
+  const sink = snapshotRecords(({ type, body, toJson }) => {
     const isPlain = type !== "ConfigEntry" && type !== "ChunkingState";
-    const value = isPlain ? readAny(new MsgpackReader(state, at + 1)) : JSON.parse(toJson());
+    const value = isPlain ? readAny(new MsgpackReader(body)) : JSON.parse(toJson());
     const content = type.startsWith("Peering")
       ? (value as string).split("").sort().join("")
       : value;
@@ -72,7 +69,6 @@ function recordsOf(state: Uint8Array): Map<string, string[]> {
       typeof one === "bigint" ? String(one) : one,
     );
     records.set(type, [...(records.get(type) ?? []), text].sort());
-    at += sizeBytes;
   });
   sink.push(state);
   sink.end();

@@ -189,6 +189,16 @@ test("snapshot inspect prints the same as Consul's command, for valid, invalid a
   }
 });
 
+test("snapshot inspect counts the same bytes as Consul's command", async () => {
+  const [expected, actual] = await Promise.all(
+    [CONSUL, ROLLCALL].map(async (program) => {
+      const args = ["snapshot", "inspect", "-format=json", fileOf("consul.snap")];
+      return JSON.parse((await run([program, ...args])).stdout) as { TotalSize: number };
+    }),
+  );
+  expect(actual?.TotalSize).toBe(expected?.TotalSize);
+});
+
 test("a restored snapshot survives kill -9", async () => {
   await rollcall.kill("SIGKILL");
   rollcall.start({ implementation: "rollcall" });

@@ -98,13 +98,16 @@ export function snapshotRecords(visit: (record: SnapshotRecord) => void): {
   readonly end: () => void;
 } {
   let hasHeader = false;
+  // Consul counts the header as a part of the first record.
+  let uncountedBytes = 0;
   const stream = new RecordStream((from) => {
+    const start = from.offset;
     if (!hasHeader) {
       CODEC.header.read(from);
       hasHeader = true;
+      uncountedBytes = from.offset - start;
       return;
     }
-    const start = from.offset;
     const code = from.peek();
     from.offset += 1;
     const { codec, schema } = FORMATS.get(code) ?? ANY;
@@ -112,12 +115,13 @@ export function snapshotRecords(visit: (record: SnapshotRecord) => void): {
     visit({
       type: TYPE_NAMES[code] ?? `Unknown(${code})`,
       code,
-      sizeBytes: from.offset - start,
+      sizeBytes: from.offset - start + uncountedBytes,
       key: code === TABLES.kv.code ? (value as DirEntry).Key : undefined,
       isKnown: isKnownRecordType(code),
       body: from.bytes.subarray(start + 1, from.offset),
       toJson: () => jsonEncoder(schema)(value),
     });
+    uncountedBytes = 0;
   });
   const push = (slice: Uint8Array): void => {
     stream.push(slice);

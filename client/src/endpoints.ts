@@ -3046,7 +3046,7 @@ export interface CheckTxnOp {
     readonly Status?: string;
     /** Free-form notes, such as what the check tests. Informational only. */
     readonly Notes?: string;
-    /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
+    /** The output from the check's last run, such as the service's response or an error. While the check keeps passing, its output is synced to the catalog only once per `check_update_interval`. */
     readonly Output?: string;
     /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
     readonly ServiceID?: string;
@@ -3614,7 +3614,7 @@ export interface FullCheck {
   readonly Status: string;
   /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes: string;
-  /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
+  /** The output from the check's last run, such as the service's response or an error. While the check keeps passing, its output is synced to the catalog only once per `check_update_interval`. */
   readonly Output: string;
   /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
   readonly ServiceID: string;
@@ -3888,7 +3888,7 @@ export interface HealthCheck {
   readonly Status: string;
   /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes: string;
-  /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
+  /** The output from the check's last run, such as the service's response or an error. While the check keeps passing, its output is synced to the catalog only once per `check_update_interval`. */
   readonly Output: string;
   /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
   readonly ServiceID: string;
@@ -4033,7 +4033,7 @@ export interface HealthCheckInput {
   readonly Status?: string;
   /** Free-form notes, such as what the check tests. Informational only. */
   readonly Notes?: string;
-  /** The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`. */
+  /** The output from the check's last run, such as the service's response or an error. While the check keeps passing, its output is synced to the catalog only once per `check_update_interval`. */
   readonly Output?: string;
   /** The ID of the service instance being checked. If empty, this is a node check, which affects every instance on the node. */
   readonly ServiceID?: string;

@@ -205,7 +205,7 @@ export interface Settings {
   readonly check?: CheckSettings;
   /** Maximum size of a check's output, in bytes. Default: 4096. */
   readonly check_output_max_size?: number;
-  /** How often to sync a check's output to the catalog while its status is unchanged. Default: "5m". */
+  /** How often to sync a check's output to the catalog while the check keeps passing, or its output changes with every run. Default: "5m". */
   readonly check_update_interval?: string;
   /** Registers several health checks, as a list of `check` blocks. */
   readonly checks?: readonly CheckSettings[];

@@ -6,6 +6,7 @@
 import { classifyError, messageOf, RollcallError } from "../../errors/index.ts";
 import {
   dueForDeregistration,
+  OutputSchedule,
   startCheck,
   type CheckResult,
   type RunningCheck,
@@ -70,6 +71,7 @@ export interface ExternalNodeOptions {
   /** Returns the current `external_check_targets`. */
   readonly targets: () => readonly string[];
   readonly checkUpdateIntervalMs: number;
+  readonly discardCheckOutput: boolean;
 }
 
 const BLANK_CHECK_DEFINITION = jsonDecoder(CheckDefinition, { unknown: "refuse" })("{}");
@@ -94,8 +96,7 @@ export class ExternalNode implements Disposable {
   /** The checks in the catalog, by CheckID. */
   #records: ReadonlyMap<string, HealthCheck> = new Map();
   readonly #checks = new Map<string, ActiveCheck>();
-  /** Earliest time to write a result whose output changed but not its status, by CheckID. */
-  readonly #outputsDue = new Map<string, Instant>();
+  readonly #outputs: OutputSchedule;
   #probeTimer: Disposable | undefined;
   /** Number of probes without a result since the last one that had a result. */
   #inconclusiveProbes = 0;
@@ -103,6 +104,11 @@ export class ExternalNode implements Disposable {
   constructor(options: ExternalNodeOptions, node: Node) {
     this.#options = options;
     this.#node = node;
+    this.#outputs = new OutputSchedule({
+      platform: options.platform,
+      intervalMs: () => options.checkUpdateIntervalMs,
+      write: (checkId, result) => this.#writeResult(checkId, result),
+    });
     void this.#watchChecks();
     if (node.Meta?.[PROBE_META] === "true") {
       this.#scheduleProbe(options.timetable.firstDelayMs(PROBE_INTERVAL_MS));
@@ -112,8 +118,7 @@ export class ExternalNode implements Disposable {
   [Symbol.dispose](): void {
     this.#abort.abort(new Error("the node is no longer monitored by this server"));
     this.#probeTimer?.[Symbol.dispose]();
-    for (const { running } of this.#checks.values()) running[Symbol.dispose]();
-    this.#checks.clear();
+    for (const id of this.#checks.keys()) this.#stop(id);
   }
 
   /**
@@ -166,9 +171,7 @@ export class ExternalNode implements Disposable {
         active.knownCriticalSince = isCritical ? (active.knownCriticalSince ?? now) : undefined;
         continue;
       }
-      active.running[Symbol.dispose]();
-      this.#checks.delete(id);
-      this.#outputsDue.delete(id);
+      this.#stop(id);
     }
     for (const check of checks) {
       await this.#options.platform.scheduler.yield("bulk", "external nodes");
@@ -199,6 +202,12 @@ export class ExternalNode implements Disposable {
     this.#checks.set(CheckID, { definition: Definition, running, isCritical, knownCriticalSince });
   }
 
+  #stop(checkId: string): void {
+    this.#checks.get(checkId)?.running[Symbol.dispose]();
+    this.#checks.delete(checkId);
+    this.#outputs.forget(checkId);
+  }
+
   #permittedAddresses(host: string): Promise<readonly [string, ...string[]]> {
     return permittedAddresses(this.#options.platform.network, this.#options.targets(), host);
   }
@@ -209,28 +218,16 @@ export class ExternalNode implements Disposable {
     if (active === undefined || record === undefined) return;
     // A refusal says nothing about the service, so it must not lead to its deregistration.
     active.isCritical = result.status === "critical" && !result.output.includes(NOT_PERMITTED);
-    if (record.Status === result.status && !this.#isOutputDue(record, result)) return;
-    void this.#write({ ...record, Status: result.status, Output: result.output });
+
+    const stored = this.#options.discardCheckOutput ? { ...result, output: "" } : result;
+    const isStatusNew = record.Status !== stored.status;
+    this.#outputs.note(checkId, stored, !isStatusNew && record.Output !== stored.output);
+    if (isStatusNew) this.#writeResult(checkId, stored);
   }
 
-  /**
-   * Delays writes of changed outputs: an output can change with every run, and each write is a Raft
-   * log entry.
-   */
-  #isOutputDue({ CheckID, Output }: HealthCheck, { output }: CheckResult): boolean {
-    const { platform, checkUpdateIntervalMs } = this.#options;
-    const now = platform.clock.now();
-    const due = this.#outputsDue.get(CheckID);
-    if (Output === output) this.#outputsDue.delete(CheckID);
-    else if (due === undefined) {
-      const waitMs = checkUpdateIntervalMs * (0.5 + platform.random.float());
-      this.#outputsDue.set(CheckID, (now + waitMs) as Instant);
-      return waitMs === 0;
-    } else if (now >= due) {
-      this.#outputsDue.delete(CheckID);
-      return true;
-    }
-    return false;
+  #writeResult(checkId: string, { status: Status, output: Output }: CheckResult): void {
+    const record = this.#records.get(checkId);
+    if (record !== undefined) void this.#write({ ...record, Status, Output });
   }
 
   #scheduleProbe(delayMs: number): void {

@@ -46,6 +46,7 @@ function datacenter(...names: readonly string[]) {
         apiPorts: [8500],
         targets: () => settings.targets,
         checkUpdateIntervalMs: UPDATE_INTERVAL_MS,
+        discardCheckOutput: false,
       });
       return [ownName, monitor] as const;
     }),
@@ -56,10 +57,11 @@ function datacenter(...names: readonly string[]) {
     {
       meta = EXTERNAL,
       address = "10.9.0.1",
-    }: { meta?: Record<string, string>; address?: string } = {},
+      Status = "passing",
+    }: { meta?: Record<string, string>; address?: string; Status?: string } = {},
   ): void => {
     const Definition = { ...ZERO_CHECK_DEFINITION, Interval: 5 * SECOND, ...definition };
-    const checks = [{ CheckID: "up", Name: "up", Status: "passing", ServiceID: "db", Definition }];
+    const checks = [{ CheckID: "up", Name: "up", Status, ServiceID: "db", Definition }];
     const service = { ID: "db", Service: "db" };
     const body = registration(node, { address, meta, service, checks });
     expect(catalog.apply({ type: "Register", body }).kind).toBe("done");
@@ -212,6 +214,23 @@ test("a partitioned server does not deregister services whose checks pass", asyn
   dc.partition.isActive = false;
   await dc.run(50_000);
   expect(dc.store.view().servicesOfNode("db1")).toHaveLength(1);
+});
+
+test("writes the first result of a check that was registered as critical", async () => {
+  using dc = datacenter("s1");
+  dc.settings.targets = [];
+  dc.register("db1", { TCP: "10.9.0.1:5432" }, { Status: "critical" });
+  await dc.run(6000);
+  expect(dc.statuses("db1")).toEqual([expect.stringContaining("not permitted")]);
+
+  dc.settings.targets = ["10.9.0.1"];
+  await dc.run(5000 + 15_000);
+  expect(dc.statuses("db1")).toEqual([expect.stringContaining("connection refused")]);
+
+  // A repeated registration erases the output.
+  dc.register("db1", { TCP: "10.9.0.1:5432" }, { Status: "critical" });
+  await dc.run(6000);
+  expect(dc.statuses("db1")).toEqual([expect.stringContaining("connection refused")]);
 });
 
 test("writes a changing output once per update interval, not after each run", async () => {

@@ -220,7 +220,6 @@ test.each(["during", "after"])(
     } as const;
     state.putService({ ...DEFAULT_SERVICE, ID: "a", Service: "a" }, options);
     state.putCheck({ ...ZERO_CHECK, CheckID: "c", ServiceID: "a" }, options);
-    antiEntropy.outputChanged("c");
     await clock.until(antiEntropy.syncChanges());
     remove();
     await clock.until(antiEntropy.syncChanges());
@@ -361,15 +360,4 @@ test("reports why it cannot read the catalog, until a full sync succeeds", async
   error = undefined;
   await platform.clock.run(15_000);
   expect(antiEntropy.failure).toBeUndefined();
-});
-
-test("keeps one timer for the changed outputs of a check", () => {
-  const platform = simPlatform({ seed: "anti-entropy" });
-  using antiEntropy = underTest(
-    platform,
-    emptyCatalog(async () => {}),
-    new LocalState(platform.clock),
-  );
-  for (const id of ["a", "a", "b"]) antiEntropy.outputChanged(id);
-  expect(platform.clock.timerCount).toBe(2);
 });

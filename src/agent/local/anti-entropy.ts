@@ -71,7 +71,6 @@ export class AntiEntropy implements Disposable {
   readonly #schedule: SyncSchedule;
   readonly #syncs = new SerialQueue();
   #queued: Promise<boolean> | undefined;
-  readonly #outputTimers = new Map<string, Disposable>();
   /** The services that leave the catalog when their timer fires, unless they have recovered. */
   readonly #recoveryTimers = new Map<string, Disposable>();
   #isNodeInSync = false;
@@ -151,24 +150,8 @@ export class AntiEntropy implements Disposable {
     await this.#queued;
   }
 
-  /**
-   * Schedules the write of a changed output, after 0.5 to 1.5 update intervals. An output can
-   * change with every run of a check, and each write is a Raft log entry.
-   */
-  outputChanged(checkId: string): void {
-    const { platform, config } = this.#options;
-    const { clock, random } = platform;
-    const { checkUpdateIntervalMs: intervalMs } = config();
-    if (this.#outputTimers.has(checkId)) return;
-    const delayMs = intervalMs === 0 ? 0 : intervalMs / 2 + random.float() * intervalMs;
-    this.#outputTimers.set(
-      checkId,
-      clock.after(delayMs, () => this.#syncOutput(checkId)),
-    );
-  }
-
-  #syncOutput(checkId: string): void {
-    this.#outputTimers.delete(checkId);
+  /** Writes the output of a check, if only that differs from the catalog. */
+  syncOutput(checkId: string): void {
     const entry = this.#options.state.checks.get(checkId);
     if (entry === undefined || !entry.isOutputDeferred) return;
     entry.isOutputDeferred = false;
@@ -214,8 +197,6 @@ export class AntiEntropy implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#schedule[Symbol.dispose]();
-    for (const timer of this.#outputTimers.values()) timer[Symbol.dispose]();
-    this.#outputTimers.clear();
     for (const timer of this.#recoveryTimers.values()) timer[Symbol.dispose]();
   }
 
@@ -327,10 +308,6 @@ export class AntiEntropy implements Disposable {
     // Copy the IDs now, because a removal that is marked later can belong to a change of a service
     // that this sync does not write.
     const checksToRemove = [...removedChecks.keys()];
-    for (const id of checksToRemove) {
-      this.#outputTimers.get(id)?.[Symbol.dispose]();
-      this.#outputTimers.delete(id);
-    }
     const deregistered = new Set<string>();
     await this.#syncAll(removedServices, async (id) => {
       if (await this.#deregister(info, "service", id)) deregistered.add(id);

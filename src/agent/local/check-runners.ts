@@ -1,9 +1,8 @@
 /** Runs the checks of this agent, and passes their results to the local state. */
 import { DENY_ALL, type Authorizer, type PermissionSource } from "../../acl/index.ts";
 import {
-  REAP_INTERVAL_MS,
+  OutputSchedule,
   Timetable,
-  dueForDeregistration,
   startCheck,
   type CatalogChecks,
   type CheckResult,
@@ -13,10 +12,9 @@ import {
 import { RollcallError } from "../../errors/index.ts";
 import { SERF_HEALTH, type CheckDefinition, type HealthCheck } from "../../model/index.ts";
 import type { IpAddress, TlsOptions } from "../../platform/index.ts";
-import type { Delegate } from "../../rpc/index.ts";
 import { AliasedNodes } from "./aliased-nodes.ts";
 import { AliasedServices } from "./aliased-services.ts";
-import type { RegistrationContext } from "./registration-context.ts";
+import { CriticalServices, type CriticalServicesOptions } from "./critical-services.ts";
 
 /**
  * How long a new status of an alias waits for the permission to quote the output.
@@ -29,8 +27,7 @@ const AUTHORIZATION_WAIT_MS = 500;
  */
 const BOOT_S = 120;
 
-export interface CheckRunnersOptions extends RegistrationContext {
-  readonly delegate: Delegate;
+export interface CheckRunnersOptions extends CriticalServicesOptions {
   /** Resolves the tokens of alias checks; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   /** Returns the TLS options of all checks. */
@@ -39,12 +36,10 @@ export interface CheckRunnersOptions extends RegistrationContext {
   readonly exposedAt: (checkId: string) => IpAddress | undefined;
   /** Called when a status changed: the catalog should be updated at once. */
   readonly onStatusChange: () => void;
-  /** Called when only the output changed: the update can wait. */
-  readonly onOutputChange: (checkId: string) => void;
+  /** Called when the catalog should get an output that has changed without its status. */
+  readonly onOutputDue: (checkId: string) => void;
   /** Called when a TTL check has become critical because it got no update. */
   readonly onTtlExpiry: (checkId: string) => void;
-  /** Called when a check has been critical for longer than `deregister_critical_service_after`. */
-  readonly onOverdue: (serviceId: string, checkId: string) => void;
 }
 
 export class CheckRunners implements Disposable {
@@ -61,7 +56,8 @@ export class CheckRunners implements Disposable {
   readonly #timetable: Timetable;
   readonly #aliased: AliasedServices;
   readonly #aliasedNodes: AliasedNodes;
-  #reaper: Disposable;
+  readonly #outputs: OutputSchedule;
+  readonly #criticalServices: CriticalServices;
 
   constructor(options: CheckRunnersOptions) {
     this.#options = options;
@@ -70,7 +66,12 @@ export class CheckRunners implements Disposable {
     this.#timetable = new Timetable(options.platform, random.fork("timetable of checks"));
     this.#aliased = new AliasedServices(options.state, clock);
     this.#aliasedNodes = new AliasedNodes(options.delegate);
-    this.#reaper = this.#scheduleReaper();
+    this.#outputs = new OutputSchedule({
+      platform: { clock, random: random.fork("outputs of checks") },
+      intervalMs: () => options.config().checkUpdateIntervalMs,
+      write: options.onOutputDue,
+    });
+    this.#criticalServices = new CriticalServices(options);
   }
 
   get counts(): { checks: number; ttlChecks: number; monitors: number } {
@@ -85,6 +86,7 @@ export class CheckRunners implements Disposable {
     const { checkOutputMaxSizeBytes: outputMaxBytes, ports } = config();
     const { CheckID } = check;
     this.#running.get(CheckID)?.[Symbol.dispose]();
+    if (check.Output === "") this.#outputs.forget(CheckID);
     const ownMax = definition.OutputMaxSize;
     const running = startCheck({
       platform,
@@ -112,6 +114,7 @@ export class CheckRunners implements Disposable {
     this.#running.delete(checkId);
     this.#checked?.delete(checkId);
     this.#unconfirmed.delete(checkId);
+    this.#outputs.forget(checkId);
   }
 
   /**
@@ -167,17 +170,18 @@ export class CheckRunners implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#reaper[Symbol.dispose]();
+    this.#criticalServices[Symbol.dispose]();
     for (const id of this.#running.keys()) this.stop(id);
   }
 
-  #report(checkId: string, { status, output }: CheckResult): void {
+  #report(checkId: string, given: CheckResult): void {
     const { state, config } = this.#options;
     this.#checked?.add(checkId);
     this.#unconfirmed.delete(checkId);
-    const changed = state.updateCheck(checkId, status, config().discardCheckOutput ? "" : output);
-    if (changed === "status") this.#options.onStatusChange();
-    else if (changed === "output") this.#options.onOutputChange(checkId);
+    const result = config().discardCheckOutput ? { ...given, output: "" } : given;
+    const isStatusNew = state.updateCheck(checkId, result.status, result.output);
+    this.#outputs.note(checkId, result, state.checks.get(checkId)?.isOutputDeferred === true);
+    if (isStatusNew) this.#options.onStatusChange();
   }
 
   /**
@@ -246,22 +250,6 @@ export class CheckRunners implements Disposable {
     const token = this.#options.permissions === undefined ? "" : Token;
     return (node, lastIndex, signal) =>
       this.#aliasedNodes.read({ node, token, serviceId: AliasService }, lastIndex, signal);
-  }
-
-  #scheduleReaper(): Disposable {
-    return this.#options.platform.clock.after(REAP_INTERVAL_MS, () => {
-      this.#reaper = this.#scheduleReaper();
-      const { state, platform, onOverdue } = this.#options;
-      const checks = [...state.checks.values()].map((entry) => ({
-        checkId: entry.check.CheckID,
-        serviceId: entry.check.ServiceID,
-        criticalSince: entry.criticalSince,
-        deregisterAfterMs: entry.deregisterAfterMs,
-      }));
-      for (const due of dueForDeregistration(checks, platform.clock.now())) {
-        onOverdue(due.serviceId, due.checkId);
-      }
-    });
   }
 }
 

@@ -247,29 +247,27 @@ export class LocalState {
   /**
    * Stores the result of a check.
    *
-   * @returns what changed. A changed output is marked later. A probe's first failure counts as a
-   *   new status: a probe is also critical before it has run, and only its output tells readers of
-   *   the catalog, such as `rollcall forward`, that it has really failed.
+   * @returns whether the status is new. A changed output is marked later.
    */
-  updateCheck(id: string, status: CheckStatus, output: string): "nothing" | "output" | "status" {
+  updateCheck(id: string, status: CheckStatus, output: string): boolean {
     const entry = this.checks.get(id);
-    if (entry === undefined) return "nothing";
+    if (entry === undefined) return false;
     const { check } = entry;
-    if (check.Status === status && check.Output === output) return "nothing";
+    if (check.Status === status && check.Output === output) return false;
     const isStatusNew = check.Status !== status;
-    const isFirstFailure = status === "critical" && check.Output === "" && check.Type !== "ttl";
-    const isUrgent = isStatusNew || isFirstFailure;
 
     this.checks.set(id, {
       ...entry,
       check: { ...check, Status: status, Output: output },
       criticalSince: criticalSince(entry.criticalSince, status, this.#clock.now()),
-      isOutputDeferred: !isUrgent,
+      isOutputDeferred: !isStatusNew,
     });
-    if (isUrgent) this.unsyncedChecks.add(id);
-    if (isStatusNew) this.callerTokens.check.delete(id);
+    if (isStatusNew) {
+      this.unsyncedChecks.add(id);
+      this.callerTokens.check.delete(id);
+    }
     this.#notifyOfCheck(check.ServiceID);
-    return isUrgent ? "status" : "output";
+    return isStatusNew;
   }
 
   /**

@@ -8,21 +8,45 @@ import { simPlatform } from "../../platform/sim/index.ts";
 import { startTestAgent } from "../testkit.ts";
 import { startWorld } from "../simulation/world.testkit.ts";
 
-const CLIENT = ["-data-dir=/data", "-bind=127.0.0.1"];
+const SERVER = ["-server", "-bootstrap", "-data-dir=/data", "-bind=127.0.0.1"];
 
 // An unhandled rejection would end the process.
 test("deregisters a service that is critical for too long, even if its file cannot be deleted", async () => {
   const platform = simPlatform({ seed: "disk", hostname: "n1" });
-  await using running = await startTestAgent("", { platform, argv: CLIENT });
+  await using running = await startTestAgent("", { platform, argv: SERVER });
   const Check = { TTL: "10s", DeregisterCriticalServiceAfter: "1m" };
   const { clock, disk } = platform;
   await clock.until(running.put("/v1/agent/service/register", { Name: "web", Check }));
-  disk.remove = () => Promise.reject(new RollcallError("disk/failed", "input/output error"));
+  const remove = disk.remove.bind(disk);
+  const failure = new RollcallError("disk/failed", "input/output error");
+  disk.remove = (path, ...rest) =>
+    path.startsWith("/data/raft") ? remove(path, ...rest) : Promise.reject(failure);
   await clock.run(120_000);
   expect(await running.get("/v1/agent/services")).toEqual({});
   expect(running.lines).toContainEqual(
     expect.stringMatching(/unable to deregister service .* error="?input\/output error/),
   );
+});
+
+test("a critical service stays without a quorum, and gets its whole time afterward", async () => {
+  await using cluster = await startWorld("s1 s2 s3 c1");
+  const { clock } = cluster;
+  const client = cluster.agent("c1");
+  const Check = { TTL: "10s", Status: "passing", DeregisterCriticalServiceAfter: "1m" };
+  await client.json("PUT /v1/agent/service/register", { Name: "web", Check });
+  const services = async () => Object.keys(await client.json("GET /v1/agent/services"));
+
+  const lost = cluster.servers.slice(1);
+  for (const server of lost) server.crash();
+  await clock.run(300_000);
+  expect(await services()).toEqual(["web"]);
+
+  await clock.until(Promise.all(lost.map((server) => server.start())));
+  await cluster.leader();
+  await clock.run(55_000);
+  expect(await services()).toEqual(["web"]);
+  await clock.run(90_000);
+  expect(await services()).toEqual([]);
 });
 
 test("without a leader, neither the start nor a reload waits for each registration", async () => {

@@ -80,7 +80,7 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     ...options,
     exposedAt: (id) => exposedChecks.addressOf(id),
     onStatusChange: () => void antiEntropy.syncChanges(),
-    onOutputChange: (id) => antiEntropy.outputChanged(id),
+    onOutputDue: (id) => antiEntropy.syncOutput(id),
     // A configured check has no saved state before its first update. Without one, it would get its
     // initial status again at the next start.
     onTtlExpiry: (id) => {

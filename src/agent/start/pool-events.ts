@@ -130,6 +130,7 @@ function startExternalNodes(
     nodeName: ownName,
     checkOutputMaxSizeBytes,
     checkUpdateIntervalMs,
+    discardCheckOutput,
     ports,
   } = config();
   return scope.use(
@@ -145,6 +146,7 @@ function startExternalNodes(
       targets: () => config().externalCheckTargets,
       apiPorts: [ports.http, ports.https],
       checkUpdateIntervalMs,
+      discardCheckOutput,
     }),
   );
 }

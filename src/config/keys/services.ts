@@ -31,7 +31,7 @@ export const SERVICE_KEYS: readonly KeyRow[] = [
     "Merges config entry settings into this agent's proxy registrations.",
     { debugName: "EnableCentralServiceConfig" }),
   copied("check_update_interval", "duration", "5m", "checkUpdateIntervalMs",
-    "How often to sync a check's output to the catalog while its status is unchanged.",
+    "How often to sync a check's output to the catalog while the check keeps passing, or its output changes with every run.",
     { debugName: "CheckUpdateInterval" }),
   copied("check_output_max_size", "int", 4096, "checkOutputMaxSizeBytes",
     "Maximum size of a check's output, in bytes."),

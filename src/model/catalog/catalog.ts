@@ -468,7 +468,7 @@ export const HealthCheck = stored(
       Notes: text({ description: CHECK_MEANINGS.Notes }),
       Output: text({
         description:
-          "The output from the check's last run, such as the service's response or an error. While the status is unchanged, output is synced to the catalog only once per `check_update_interval`.",
+          "The output from the check's last run, such as the service's response or an error. While the check keeps passing, its output is synced to the catalog only once per `check_update_interval`.",
       }),
       ServiceID: text({
         description:

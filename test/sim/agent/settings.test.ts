@@ -475,12 +475,16 @@ test("check_output_max_size limits the output of a check", async () => {
 test("check_update_interval delays the write of a changed output; 0s writes it at once", async () => {
   await using running = await startTestAgent(`check_update_interval = "10s", ${TTL_CHECK}`);
   await waitForNode(running);
+  await updateCheck(running, "first");
+  await running.platform.clock.run(0);
   await updateCheck(running, "news");
-  expect(await outputOf(running, "catalog")).toBe("");
+  expect(await outputOf(running, "catalog")).toBe("first");
   await running.platform.clock.run(15_000);
   expect(await outputOf(running, "catalog")).toBe("news");
   await using eager = await startTestAgent(`check_update_interval = "0s", ${TTL_CHECK}`);
   await waitForNode(eager);
+  await updateCheck(eager, "first");
+  await eager.platform.clock.run(0);
   await updateCheck(eager, "news");
   await eager.platform.clock.run(0);
   expect(await outputOf(eager, "catalog")).toBe("news");

@@ -497,6 +497,21 @@ export const AGENTS: Rows = {
       },
     ],
   },
+  "check-reasons": {
+    subject: "A check's output changes, but its status doesn't",
+    consul: "The catalog gets the output after about `check_update_interval`",
+    rollcall:
+      "The catalog gets a check's first output at once, and a failing check's new output within 15 seconds, unless that output changes with every run",
+    reason: "Operators must see the current reason for a failure",
+    noDetector: EVERYWHERE,
+  },
+  "deregistration-without-leader": {
+    subject: "`deregister_critical_service_after` while the agent can't reach a leader",
+    consul: "The agent deregisters the service",
+    rollcall: "The agent waits for a leader, and then starts the time again",
+    reason: "An app whose health check depends on the cluster must survive an outage",
+    noDetector: EVERYWHERE,
+  },
   "restarted-checks": {
     subject: "Checks after an agent restart",
     consul:

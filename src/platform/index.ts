@@ -80,6 +80,7 @@ export {
 } from "./staggered-attempts.ts";
 export { OrderedFailover } from "./ordered-failover.ts";
 export { KeyedQueue } from "./keyed-queue.ts";
+export { SavedFile } from "./saved-file.ts";
 export { SerialQueue, SerialQueues } from "./serial-queue.ts";
 export {
   afterRunningFor,

@@ -4,17 +4,18 @@
  */
 import { join } from "node:path";
 import { messageOf } from "../errors/index.ts";
-import { parseSecretFile, SerialQueue, waitAtMost, withChecksum } from "../platform/index.ts";
+import { parseSecretFile, SavedFile, waitAtMost, withChecksum } from "../platform/index.ts";
 import { formatPrefixes } from "../status/index.ts";
 import type { Crash } from "./crashes.ts";
 import type { Origin } from "./rollout/origin.ts";
 import type { Progress } from "./rollout/progress.ts";
 import type { RunOptions } from "./run-options.ts";
-import { Warning } from "./warning.ts";
 
 /** A hung disk may delay the app by this much, and no more. */
 const DISK_WAIT_MS = 2000;
 const FORMAT = 1;
+const UNSAVED =
+  "Warning: cannot save the instance's state, so it may not start without the servers. Free some space, or set -state-dir";
 
 export interface SavedState {
   readonly progress: Progress;
@@ -22,80 +23,76 @@ export interface SavedState {
   readonly crashes: readonly Crash[];
   /** The cluster to which `progress` belongs, if that is known. */
   readonly origin?: Origin | undefined;
+  /** It is set while an operator keeps the instance in maintenance. */
+  readonly maintenance?: Readonly<{ reason: string; isLost: boolean }> | undefined;
   /** The port of the last `StandIn`. */
   readonly standInPort?: number | undefined;
 }
 
 type Stored = SavedState & Readonly<{ format: number; prefixes: string }>;
 
-/** No method throws: without its file, an instance still works, and warns once. */
-export class StateFile {
+/** No method throws: without its file, an instance still works. */
+export class StateFile implements AsyncDisposable {
   state: SavedState = { progress: {}, crashes: [] };
+  /** Why the state can't be saved at present. */
+  problem: string | undefined;
   readonly #options: RunOptions;
-  readonly #writes = new SerialQueue();
-  readonly #warning: Warning;
-  #written = this.state;
+  readonly #path: string;
+  readonly #file: SavedFile | undefined;
   #saving = Promise.resolve();
 
   constructor(options: RunOptions) {
+    const { platform, service, stateDirectory, log } = options;
     this.#options = options;
-    this.#warning = new Warning(options.log);
+    this.#path = join(stateDirectory ?? "", `run-${encodeURIComponent(service.ID)}.json`);
+    if (stateDirectory === undefined) return;
+
+    this.#file = new SavedFile(platform, this.#path, (problem) => {
+      this.problem = problem;
+      log(problem === undefined ? "Saving the instance's state again" : `${UNSAVED}: ${problem}`);
+    });
   }
 
   /** Reads the file. Settings from other prefixes are dropped. */
   async load(): Promise<void> {
-    const { platform, prefixes, stateDirectory, log } = this.#options;
-    if (stateDirectory === undefined) return;
-
-    const path = this.#pathIn(stateDirectory);
+    const { prefixes, log } = this.#options;
     let bytes: Uint8Array | undefined;
     try {
-      const reading = platform.disk.read(path).then((content) => void (bytes = content));
-      await waitAtMost(platform.clock, DISK_WAIT_MS, reading);
+      await this.#waitFor(this.#file?.read().then((content) => void (bytes = content)));
       if (bytes === undefined) return;
 
-      const stored = decode(bytes);
-      const progress = stored.prefixes === formatPrefixes(prefixes) ? stored.progress : {};
-      const { crashes, origin, standInPort } = stored;
-      this.state = this.#written = { progress, crashes, origin, standInPort };
+      const { format: _, prefixes: savedPrefixes, ...state } = decode(bytes);
+      this.state = savedPrefixes === formatPrefixes(prefixes) ? state : { ...state, progress: {} };
     } catch (error) {
-      log(`Warning: ignoring ${path}: ${messageOf(error)}`);
+      log(`Warning: ignoring ${this.#path}: ${messageOf(error)}`);
     }
   }
 
   /** Changes the state. Resolves once the file has it, or after a short wait for the disk. */
   update(change: Partial<SavedState>): Promise<void> {
     const names = Object.keys(change) as (keyof SavedState)[];
-    if (names.some((name) => change[name] !== this.state[name])) {
-      this.state = { ...this.state, ...change };
-      const writing = this.#writes.run(() => this.#write());
-      this.#saving = waitAtMost(this.#options.platform.clock, DISK_WAIT_MS, writing);
-    }
+    if (names.every((name) => change[name] === this.state[name])) return this.#saving;
+
+    const state = { ...this.state, ...change };
+    const isMinor = essenceOf(state) === essenceOf(this.state);
+    const stored = { format: FORMAT, prefixes: formatPrefixes(this.#options.prefixes), ...state };
+    this.state = state;
+    this.#saving = this.#waitFor(this.#file?.save(() => encode(stored), { isMinor }));
     return this.#saving;
   }
 
-  async #write(): Promise<void> {
-    const { platform, prefixes, stateDirectory } = this.#options;
-    const { state } = this;
-    if (state === this.#written || stateDirectory === undefined) return;
-
-    try {
-      const bytes = encode({ format: FORMAT, prefixes: formatPrefixes(prefixes), ...state });
-      await platform.disk.makeDirectory(stateDirectory, { mode: 0o700 });
-      await platform.disk.replace(this.#pathIn(stateDirectory), bytes, { mode: 0o600 });
-      this.#written = state;
-      this.#warning.clear("Saving the instance's state again");
-    } catch (error) {
-      if (this.#warning.isRaised) return;
-      const effect = "so it can't start or roll back without the servers. Set -state-dir";
-      this.#warning.raise(`cannot save the instance's state, ${effect}: ${messageOf(error)}`);
-    }
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#waitFor(this.#file?.[Symbol.asyncDispose]());
   }
 
-  #pathIn(directory: string): string {
-    return join(directory, `run-${encodeURIComponent(this.#options.service.ID)}.json`);
+  #waitFor(work = Promise.resolve()): Promise<void> {
+    return waitAtMost(this.#options.platform.clock, DISK_WAIT_MS, work);
   }
 }
+
+/** Returns the parts of a state that decide how the next wrapper starts its app. */
+const essenceOf = ({ progress: { running, trial }, maintenance }: SavedState): string =>
+  JSON.stringify([running?.version, trial?.hasPassed === false, maintenance?.reason]);
 
 /** The only maps in the state are the `values` of settings. They become pairs with base64. */
 const encode = (stored: Stored): Uint8Array =>

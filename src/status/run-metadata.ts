@@ -7,7 +7,7 @@
 import type { CheckServiceNode } from "@rollcall/client";
 import { CRASHES_META } from "./process-checks.ts";
 
-/** The names of the service metadata. Only `crashes` is also set without `-config`. */
+/** The names of the service metadata. Only the last two are also set without `-config`. */
 export const RUN_META = {
   /** The key prefixes of the settings, in their order; see `formatPrefixes`. */
   prefixes: "run-config",
@@ -19,6 +19,8 @@ export const RUN_META = {
   result: "run-result",
   /** Why the rollout doesn't proceed; see `formatProblem`. It is absent otherwise. */
   problem: "run-problem",
+  /** Why the instance can't save its state file, for as long as that lasts. */
+  unsaved: "run-unsaved",
   /** The process check's last crash report, for as long as the app keeps crashing. */
   crashes: CRASHES_META,
 } as const;

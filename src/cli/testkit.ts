@@ -155,7 +155,7 @@ async function writeFiles(
 /** A program that a command has started, controlled by the test. */
 export interface FakeProgram {
   readonly argv: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: ChildRequest["env"];
   readonly stdin: string;
   readonly startedAtMs: number;
   /** The signals that the program has received. */

@@ -5,8 +5,8 @@ export type SignalName = Exclude<NodeJS.Signals, "SIGKILL" | "SIGSTOP">;
 
 /** A program that a command runs. */
 export interface ChildRequest extends CommandLine {
-  /** The variables that the child gets in addition to the environment of this process. */
-  readonly env: Readonly<Record<string, string>>;
+  /** The changes to the environment of this process. An undefined value removes a variable. */
+  readonly env: Readonly<Record<string, string | undefined>>;
   /**
    * The child's standard input. "inherit" is the standard input of this process; with "open", the
    * child reads what is passed to `Child.write`.

@@ -419,8 +419,8 @@ export interface CommandLine {
 }
 
 export interface ProcessRequest extends CommandLine {
-  /** The variables that the process gets in addition to the agent's environment. */
-  readonly env?: Readonly<Record<string, string>>;
+  /** The changes to the agent's environment. An undefined value removes a variable. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
   readonly stdin?: Uint8Array;
   /** Number of bytes to keep from the end of the combined stdout and stderr. */
   readonly outputMaxBytes: number;

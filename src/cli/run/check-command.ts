@@ -1,5 +1,6 @@
 /** Runs the `-check-command`, which must exit with 0 while the app is healthy. */
 import { deadlineSignal, systemShellCommand, type Platform } from "../../platform/index.ts";
+import type { ChildRequest } from "../base/command.ts";
 
 const TIMEOUT_MS = 10_000;
 const OUTPUT_MAX_BYTES = 500;
@@ -8,8 +9,8 @@ const CHANGED_OUTPUT_GAP_MS = 5000;
 
 interface CheckCommandOptions {
   readonly line: string;
-  /** The variables that the app gets from its settings. */
-  readonly env: Readonly<Record<string, string>>;
+  /** The app's changes to the wrapper's environment. */
+  readonly env: ChildRequest["env"];
   readonly log: (line: string) => void;
 }
 

@@ -23,6 +23,8 @@ const IN_BACKGROUND: AppEnd = {
 
 interface ChildAppOptions {
   readonly argv: ChildRequest["argv"];
+  /** The changes to the wrapper's environment. Settings override them. */
+  readonly env: ChildRequest["env"];
   /** How the app gets its settings. */
   readonly delivery: SettingsDirectory | SettingsEnvironment;
   /** A shell command line, or undefined for none. */
@@ -66,9 +68,9 @@ export class ChildApp implements App, Disposable {
     const problem = this.validate(settings);
     if (problem !== undefined) throw new RunError(problem);
 
-    let env: Record<string, string> = {};
+    let { env } = this.#options;
     if (delivery instanceof SettingsDirectory) await delivery.write(settings);
-    else env = delivery.variablesOf(settings);
+    else env = { ...env, ...delivery.variablesOf(settings) };
 
     const child = await this.#host
       .startChild({ argv, env, stdin: "inherit", supervision: "tree", socketCount })

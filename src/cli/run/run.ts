@@ -13,6 +13,7 @@ import { SettingsEnvironment } from "./environment.ts";
 import { instanceDefinitionFrom } from "./instance-definition.ts";
 import { SettingsDirectory } from "./settings-directory.ts";
 import { parseStopSignal } from "./signals.ts";
+import { tokenVariables } from "./token-variables.ts";
 import { openAppUpstreams } from "./upstreams.ts";
 import { reserveWorkerId } from "./worker-id.ts";
 
@@ -147,6 +148,7 @@ async function runApp(context: CommandContext): Promise<number> {
   await using _upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {
     argv: [program, ...rest],
+    env: tokenVariables(context),
     delivery: flags.has("config-dir")
       ? new SettingsDirectory(platform, { path: flags.text("config-dir"), instanceId })
       : new SettingsEnvironment(flags.list("env"), host.os),

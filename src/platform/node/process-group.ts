@@ -41,6 +41,7 @@ export function startWatchdog(): Watchdog {
   // Detached, so that a signal for the process group of this process does not reach it.
   const shell = spawn("/bin/sh", ["-c", WATCHDOG, "watchdog", id], {
     detached: true,
+    env: { PATH: process.env["PATH"] },
     stdio: ["pipe", "ignore", "ignore"],
   });
   shell.on("error", () => {});

@@ -6,7 +6,7 @@ import type { Clock, Processes, ProcessRequest, ProcessResult } from "../platfor
 /** A process, as its program sees it. */
 export interface SimProcess {
   readonly argv: readonly [string, ...string[]];
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: NonNullable<ProcessRequest["env"]>;
   readonly stdin: Uint8Array;
   /** A signal that is aborted when the process is killed. Later output is ignored. */
   readonly signal: AbortSignal;

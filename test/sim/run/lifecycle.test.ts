@@ -12,6 +12,8 @@ import {
   type OrdersCluster,
 } from "./orders-cluster.ts";
 
+const TOKEN = { CONSUL_HTTP_TOKEN_FILE: "/token" };
+
 const statuses = async (cluster: OrdersCluster) =>
   (await cluster.instances()).map(({ Checks }) =>
     Checks?.some(({ Status }) => Status !== "passing") ? "critical" : "passing",
@@ -128,7 +130,9 @@ describe("a running instance", () => {
     const wrapper = cluster.start({ flags: [`-config=${PREFIX}common`, `-config=${PREFIX}own`] });
     await cluster.clock.run(5000);
 
-    expect(wrapper.apps.map(({ env }) => env)).toEqual([{ DB_URL: "postgres://db", MODE: "v2" }]);
+    expect(wrapper.apps.map(({ env }) => env)).toEqual([
+      { ...TOKEN, DB_URL: "postgres://db", MODE: "v2" },
+    ]);
     expect((await cluster.instances())[0]?.Service.Meta?.["run-result"]).toContain(
       `applied ${PREFIX}common/mode doesn't reach the app, because ${PREFIX}own/mode overrides it`,
     );
@@ -140,7 +144,7 @@ describe("a running instance", () => {
     await cluster.set("gunicorn/cmd_args", "--access-logfile=/etc/passwd");
     await cluster.clock.run(10_000);
 
-    expect(wrapper.apps.map(({ env }) => env)).toEqual([{ MODE: "v1" }]);
+    expect(wrapper.apps.map(({ env }) => env)).toEqual([{ ...TOKEN, MODE: "v1" }]);
     const notes = [expect.stringContaining("gunicorn/cmd_args doesn't reach the app")];
     expect(await cluster.rollout()).toMatchObject({ state: "applied", notes });
   });
@@ -171,7 +175,7 @@ describe("a running instance", () => {
       flags: ["-config=/config/orders", "-config-dir=/d"],
     });
     const file = await cluster.clock.until(wrapper.options.machine.disk.read("/d/mode"));
-    expect([new TextDecoder().decode(file), wrapper.apps[0]?.env]).toEqual(["v1\n", {}]);
+    expect([new TextDecoder().decode(file), wrapper.apps[0]?.env]).toEqual(["v1\n", TOKEN]);
   });
 
   test("forwards other signals to the app alone", async () => {

@@ -347,9 +347,27 @@ class DiskRegistrationStore implements RegistrationStore {
       const isExtension =
         written?.status === Status && written.output === Output && written.expiresS <= Expires;
       const text = encodeTtlState({ CheckID, Output, Status, Expires });
-      await this.#files.write(path, text, isExtension ? "overwrite" : "replace");
-      this.#writtenTtlStates.set(id, record);
+      try {
+        await this.#files.write(path, text, isExtension ? "overwrite" : "replace");
+        this.#writtenTtlStates.set(id, record);
+      } catch (error) {
+        const { logger } = this.#options;
+        logger.error("Failed persisting state for check", { path: id, error: messageOf(error) });
+        // The file that stays may say that the check passes, which a restart would trust.
+        if (Status !== "passing") await this.#invalidateTtlState(id);
+      }
     });
+  }
+
+  /**
+   * Makes a TTL check critical after a restart, without needing space on the disk. A configured
+   * check without a file would get its initial status, so its file is damaged instead of deleted.
+   */
+  #invalidateTtlState(id: string): Promise<void> {
+    const path = this.#ttlStatePath(id);
+    return this.#options.state.checks.get(id)?.origin === "config"
+      ? this.#files.write(path, "", "overwrite")
+      : this.#files.remove(path);
   }
 
   #checkPath(checkId: string): string {
@@ -368,13 +386,13 @@ class DiskRegistrationStore implements RegistrationStore {
     const status = check.Status as CheckStatus;
     const isChange = this.#ttlStates.get(checkId)?.status !== status;
     this.#ttlStates.set(checkId, { checkId, status, output: check.Output, expiresS });
-    const written = this.#tryOrLog("Failed persisting state for check", checkId, () =>
-      this.#writeTtlState(checkId),
-    );
+    let failure: unknown;
+    const written = this.#writeTtlState(checkId).catch((error: unknown) => void (failure = error));
     const wait = isChange ? waitAtMost(platform.clock, STATUS_WAIT_MS, written) : undefined;
     if (wait !== undefined) this.#statusWrites.set(checkId, wait);
     await this.#statusWrites.get(checkId);
     if (this.#statusWrites.get(checkId) === wait) this.#statusWrites.delete(checkId);
+    if (failure !== undefined) throw failure;
   }
 
   takeTtlState(checkId: string): TtlResult | undefined {

@@ -233,8 +233,7 @@ export class LocalServices {
     const ttlNs = state.checks.get(checkId)?.definition?.TTL ?? 0;
     const saved = store.saveTtlState(checkId, ttlNs / MILLISECOND);
     // Anti-entropy retries other records on its own schedule.
-    if (state.unsyncedChecks.has(checkId)) await this.#options.sync();
-    await saved;
+    await (state.unsyncedChecks.has(checkId) ? Promise.all([this.#options.sync(), saved]) : saved);
   }
 
   /**

@@ -32,7 +32,9 @@ export interface RegistrationStore extends AsyncDisposable {
   /**
    * Saves the state of a TTL check. Resolves when the file has this status, so that a crash does
    * not restore an earlier one. The output and the expiry can follow later. Does not wait for a
-   * hung disk. Failures are only logged.
+   * hung disk.
+   *
+   * @throws {RollcallError} `disk/failed` if a healthier status may have stayed on the disk
    */
   saveTtlState(checkId: string, ttlMs: number): Promise<void>;
   /**

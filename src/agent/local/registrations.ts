@@ -84,7 +84,9 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     // A configured check has no saved state before its first update. Without one, it would get its
     // initial status again at the next start.
     onTtlExpiry: (id) => {
-      if (state.checks.get(id)?.origin === "config") void options.store.saveTtlState(id, 0);
+      if (state.checks.get(id)?.origin !== "config") return;
+      // The store logs a failure, and no caller waits.
+      options.store.saveTtlState(id, 0).catch(() => {});
     },
     onOverdue: (service, check) => {
       logger.info("Check has been critical for too long; deregistering its service", {

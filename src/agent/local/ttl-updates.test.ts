@@ -124,6 +124,42 @@ test("a configured check that expired before its first update stays critical aft
   expect(await statusAtStart(1000)).toBe("critical");
 });
 
+test.for(["api", "config"])(
+  "a failure that a full disk can't store doesn't pass after a restart: %s",
+  async (origin) => {
+    const machine = simPlatform({ seed: 1 });
+    const definition = check({ Name: "c", TTL: HOUR, Status: "passing" });
+    const configured = { services: [], checks: origin === "api" ? [] : [definition] };
+    const agent = await startRegistrations(machine, { configured });
+    if (origin === "api") await agent.services.registerCheck(definition, "api");
+    await agent.services.updateTtl("c", "passing", "");
+
+    const full = new RollcallError("disk/failed", "no space left on device");
+    const replace = vi.spyOn(machine.disk, "replace").mockRejectedValue(full);
+    await agent.services.updateTtl("c", "critical", "");
+    await agent.stop();
+    replace.mockRestore();
+
+    const restarted = await startRegistrations(machine, { configured });
+    expect(restarted.state.checks.get("c")?.check.Status).toBe("critical");
+    await restarted.stop();
+  },
+);
+
+test("refuses a failure that leaves the passing status on a read-only disk", async () => {
+  const machine = simPlatform({ seed: 1 });
+  const { services, state, stop } = await startRegistrations(machine);
+  await services.registerCheck(check({ Name: "c", TTL: HOUR, Status: "passing" }), "api");
+  const readOnly = new RollcallError("disk/failed", "read-only file system");
+  for (const call of ["replace", "remove"] as const) {
+    vi.spyOn(machine.disk, call).mockRejectedValue(readOnly);
+  }
+
+  await expect(services.updateTtl("c", "critical", "")).rejects.toThrow("read-only");
+  expect(state.checks.get("c")?.check.Status).toBe("critical");
+  await stop();
+});
+
 test("an expiry saves the critical status, but only of a configured check", async () => {
   const machine = simPlatform({ seed: 1 });
   const passing = (Name: string) => check({ Name, TTL: 10 * SECOND, Status: "passing" });

@@ -130,6 +130,7 @@ const MODULES = {
     ...BASE,
   ],
   "server/endpoints": [
+    "status",
     "server/history",
     "server/access",
     "server/ca",

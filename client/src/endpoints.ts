@@ -1064,6 +1064,17 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: CatalogOverview;
   };
+  /** Check whether a service that the token can't see reads a folder with `rollcall run`. */
+  "GET /v1/internal/hidden-readers": {
+    readonly query: ReadQuery & {
+      /** The folder, with a trailing slash. Readers of its parents count too. */
+      readonly prefix?: string;
+      /** Also counts the readers of subfolders. */
+      readonly below?: boolean;
+    };
+    readonly body: undefined;
+    readonly answer: HiddenReaders;
+  };
   /** List each datacenter's state for WAN federation through mesh gateways. */
   "GET /v1/internal/federation-states": {
     readonly query: ReadQuery;
@@ -4068,6 +4079,11 @@ export interface HealthSummary {
   readonly Warning: number;
   /** How many are in the critical state. */
   readonly Critical: number;
+}
+
+export interface HiddenReaders {
+  /** `yes` or `no`, or `unknown` if the server doesn't support this request. */
+  readonly Hidden: string;
 }
 
 export interface HistoryGap {

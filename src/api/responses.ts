@@ -93,6 +93,7 @@ export const RESPONSES = {
   "GET /v1/internal/ui/exported-services": () => m.list(m.struct("ServiceSummary", { Kind: m.text(), Name: m.text(), Tags: m.list(m.text()), Nodes: m.list(m.text()), InstanceCount: m.int(), ChecksPassing: m.int(), ChecksWarning: m.int(), ChecksCritical: m.int(), ExternalSources: m.list(m.text()), GatewayConfig: m.struct("GatewayConfig", { AssociatedServiceCount: m.int() }), Datacenter: m.text(), TransparentProxy: m.bool(), ConnectNative: m.bool(), ConnectedWithProxy: m.bool(), ConnectedWithGateway: m.bool(), PeerName: m.text() })),
   "PUT /v1/internal/service-virtual-ip": () => m.ManualVirtualIpsResult,
   "GET /v1/internal/ui/catalog-overview": () => m.CatalogOverview,
+  "GET /v1/internal/hidden-readers": () => m.struct("HiddenReaders", { Hidden: m.text() }),
   "GET /v1/internal/federation-states": () => m.list(m.FederationState),
   "GET /v1/internal/federation-states/mesh-gateways": () => m.map(m.list(m.CheckServiceNode)),
   "GET /v1/internal/federation-state/:datacenter": () => m.struct("FederationStateResponse", { State: m.FederationState }),

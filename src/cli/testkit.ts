@@ -63,6 +63,7 @@ interface ScriptedResponse {
   /** latin1 text, like the bodies of requests. */
   readonly body: string;
   readonly location?: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 export interface ScriptedResult {
   readonly exitCode: number;
@@ -96,7 +97,7 @@ export async function runScripted(run: ScriptedRun): Promise<ScriptedResult> {
       headers.push(request.headers);
       const scripted = responses.shift() ?? { status: 500, body: "no response was scripted" };
       const { location } = scripted;
-      response.writeHead(scripted.status, location === undefined ? {} : { location });
+      response.writeHead(scripted.status, { ...scripted.headers, ...(location && { location }) });
       response.end(Buffer.from(scripted.body, "latin1"));
     });
   });

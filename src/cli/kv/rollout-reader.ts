@@ -28,11 +28,22 @@ export class RolloutReader {
 
   /** Returns the visible services that read their settings from, above or below a prefix. */
   async findServices(prefix: string): Promise<readonly string[]> {
+    return Object.keys((await this.#listServices(prefix)).value() ?? {}).toSorted();
+  }
+
+  /** Returns whether a service that `findServices` omits may read these keys too. */
+  async hasHiddenReaders(prefix: string): Promise<boolean> {
+    const query = { prefix, below: true, consistent: this.#consistent };
+    const response = await this.#api.request("GET /v1/internal/hidden-readers", { query });
+    const { Hidden = "unknown" } = response.valueIfFound() ?? {};
+    // Consul marks a list as partial exactly if a hidden service matches its filter.
+    return Hidden === "unknown" ? (await this.#listServices(prefix)).isPartial : Hidden === "yes";
+  }
+
+  #listServices(prefix: string) {
     const filter = readersFilter(prefix, { includesBelow: true });
     const query = { filter, consistent: this.#consistent };
-    return Object.keys(
-      (await this.#api.call("GET /v1/catalog/services", { query })) ?? {},
-    ).toSorted();
+    return this.#api.request("GET /v1/catalog/services", { query });
   }
 
   /**

@@ -25,6 +25,7 @@ import { debugPprofRoutes } from "./debug-pprof.ts";
 import { eventRoutes } from "./event.ts";
 import { federationStateRoutes } from "./federation-states.ts";
 import { healthRoutes } from "./health.ts";
+import { hiddenReadersRoute } from "./hidden-readers.ts";
 import { intentionRoutes } from "./intention.ts";
 import { exactIntentionRoute } from "./intention-exact.ts";
 import { keyringRoutes } from "./keyring.ts";
@@ -69,6 +70,7 @@ const API_ROUTES: readonly Route[] = [
   historyRoute,
   ...usageReportRoutes,
   ...uiRoutes,
+  hiddenReadersRoute,
   ...federationStateRoutes,
   ...snapshotRoutes,
   ...watchRoutes,

@@ -158,6 +158,23 @@ export const INTERNAL = {
       return { value: summarizeCatalog(value.Dump), meta };
     },
   }),
+  /** Whether a service that the caller may not read takes its settings from a folder. */
+  "Internal.HiddenReaders": query<
+    QueryOptions & Readonly<{ Prefix: string; IncludesBelow: boolean }>,
+    Readonly<{ Hidden: "yes" | "no" | "unknown" }>
+  >({
+    ...BLOCKING_READ,
+    isRollcallOnly: true,
+    args: queryArgs({ Prefix: text(), IncludesBelow: bool() }),
+    reply: answer(
+      { Hidden: text<"yes" | "no" | "unknown">() },
+      { toWire: (value) => value, fromWire: ({ Hidden }) => ({ Hidden }) },
+    ),
+    fallback: async () => ({
+      value: { Hidden: "unknown" },
+      meta: { Index: 1, KnownLeader: true, LastContactMs: 0 },
+    }),
+  }),
   /** Counts the nodes, services and checks by their health. */
   "Internal.CatalogOverview": query<QueryOptions, CatalogOverview>({
     ...BLOCKING_READ,

@@ -219,6 +219,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Internal.ExchangeUsage": { Question: "", Name: "", Table: "" },
   "Internal.HandOverUsage": { Question: "", Name: "", Table: "" },
   "Internal.CatalogOverview": {},
+  "Internal.HiddenReaders": { Prefix: "a/", IncludesBelow: true },
   "Internal.CatalogSummary": {},
   "Internal.NodeDump": {},
   "Internal.NodeInfo": NODE,
@@ -559,6 +560,7 @@ test("a recording contains the smallest policy for each method", { tags: "ci" },
     Internal.Usage: service "web" read
     Internal.ExchangeUsage: acl = "write"
     Internal.CatalogOverview: operator = "read"
+    Internal.HiddenReaders: key "a/" read; node_prefix "" read; service_prefix "" read
     Internal.CatalogSummary: node_prefix "" read; service_prefix "" read
     Internal.NodeDump: node_prefix "" read; service_prefix "" read
     Internal.NodeInfo: node "n1" read; service_prefix "" read

@@ -264,6 +264,9 @@ const readableNames = (caller: ResolvedToken) =>
   );
 
 export const internalAccess: AccessRules<"Internal"> = {
+  "Internal.HiddenReaders": (caller, { Prefix }): undefined => {
+    requireAccess(caller, "key", Prefix, "read");
+  },
   "Internal.IntentionUpstreams": readableNames,
   "Internal.IntentionUpstreamsDestination": readableNames,
   "Internal.PeeredUpstreams": (caller): undefined => {

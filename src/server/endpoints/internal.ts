@@ -18,6 +18,7 @@ import { canReadInstance, readablePart, summarizeInPortions } from "../access/in
 import { indexRow, nodeInfo, nodeInfos, type IndexView, type ReadView } from "../state/index.ts";
 import { gatewayIndex } from "./gateway-services.ts";
 import { valueOf, type HandlerContext, type Handlers } from "./handler.ts";
+import { hiddenReadersHandler } from "./hidden-readers.ts";
 import { listChanges } from "./history.ts";
 import { joinInstances } from "./instance-join.ts";
 import { FilterCache, partialReader, readableFilter } from "./list-options.ts";
@@ -139,6 +140,7 @@ export const internalHandlers: Handlers<"Internal"> = {
     index,
   })),
   "Internal.CatalogSummary": summaryHandler,
+  "Internal.HiddenReaders": hiddenReadersHandler,
   "Internal.ExportedServicesForPeer": exportedServicesForPeer,
   "Internal.RecentChanges": listChanges,
   "Internal.Usage": ({ reports }, ...call) => reports.usage.report(...call),

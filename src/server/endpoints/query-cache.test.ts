@@ -102,6 +102,7 @@ const ROWS: Rows = {
   "PreparedQuery.List": [{}],
   "Internal.NodeDump": [{}, { Filter: 'Services.Service == "web"' }],
   "Internal.CatalogOverview": [{}],
+  "Internal.HiddenReaders": [{ Prefix: "a/", IncludesBelow: true }],
   "Internal.NodeInfo": ofNodes,
   "Internal.ServiceGateways": [{ ServiceName: "web", ServiceKind: "terminating-gateway" }],
   "Internal.GatewayServiceDump": [{ ServiceName: "web" }],

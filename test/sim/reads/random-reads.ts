@@ -115,6 +115,7 @@ const ARGUMENTS: { readonly [M in QueryName]: Choices<M> } = {
   "Internal.ServiceDump": {},
   "Internal.CatalogSummary": {},
   "Internal.CatalogOverview": {},
+  "Internal.HiddenReaders": { Prefix: PREFIXES, IncludesBelow: [true, false] },
   "Internal.RecentChanges": { ...Object.fromEntries(Object.entries(ALL_CHANGES).map(([name, value]) => [name, [value]])), Limit: [2] },
   "Internal.IntentionUpstreams": SERVICE,
   "Internal.IntentionUpstreamsDestination": SERVICE,

@@ -1,5 +1,5 @@
 /** `rollcall kv export -dir` against an agent in virtual time. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ANONYMOUS_ACCESSOR_ID } from "../../../model/index.ts";
 import { ACLS, startSyncLab } from "./testkit.ts";
 
@@ -84,4 +84,11 @@ test.each([
   const Policies = names.map((Name) => ({ Name }));
   await lab.call("PUT", `acl/token/${ANONYMOUS_ACCESSOR_ID}`, { Policies });
   expect(await lab.run("kv export -dir=/new app")).toMatchObject({ exitCode });
+});
+
+test("writes files that only their owner can read", async () => {
+  await using lab = await startSyncLab({ keys: { "app/password": "hunter2" } });
+  const append = vi.spyOn(lab.platform.disk, "append");
+  await lab.run("kv export -dir=/repo app");
+  expect(append.mock.calls).toEqual([["/repo/password", expect.anything(), { mode: 0o600 }]]);
 });

@@ -18,7 +18,8 @@ import {
   refusal,
 } from "./key-folder.ts";
 
-const FILE_MODE = 0o644;
+/** Values can be passwords. */
+const FILE_MODE = 0o600;
 const INCOMPLETE = "Error! The export is incomplete, so delete its files before you try again";
 
 /** An entry with its path below the directory. */

@@ -24,7 +24,8 @@ import {
 import { formatCount, parseFolderPrefix, readFolder, refusal } from "./key-folder.ts";
 import { describeChangedKeys, findChangedKeys } from "./other-writers.ts";
 import { readFiles, requireValidSyntax, type Files } from "./read-files.ts";
-import { retryRollouts } from "./retry-rollouts.ts";
+import { findRetryPrefixes, retryRollouts } from "./retry-rollouts.ts";
+import { requireFollowable } from "./rollout-targets.ts";
 import { formatPlan, planSync, validatePlan, type SyncPlan } from "./sync-plan.ts";
 import { announceRollouts, waitForRollouts, type Synced } from "./wait-for-rollouts.ts";
 
@@ -56,10 +57,10 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
       $ rollcall kv sync -yes -prune ./config config/
 
   With -wait, the command then follows the rollout to services that read these
-  keys through "rollcall run", even if no key changed. It exits with code 1 if
-  an instance rejects the settings, another client changes them, the timeout
-  expires or no instance is visible. It exits with code 2 if the apps ignore or
-  override a changed key. This also requires service:read and node:read.
+  keys through "rollcall run", even if no key changed. It writes nothing unless
+  there is such a service and the token can see all of them. It exits with code
+  1 if an instance rejects the settings, another client changes them or the
+  timeout expires, and with code 2 if the apps ignore or override a changed key.
 
   If a rollout stopped for a reason other than the settings, fix that cause and
   add -retry to try the same settings again.
@@ -128,9 +129,13 @@ async function runSync(context: CommandContext): Promise<number> {
     stdout(`Skipping ${skipped} starting with a dot.\n`);
   }
   const writtenKeys = plan.changes.filter(({ value }) => value !== undefined).map(({ key }) => key);
+  const retried = flags.bool("retry") ? await findRetryPrefixes(context, api, prefix) : [];
+  if (flags.bool("wait") && (plan.changes.length > 0 || retried.length > 0)) {
+    await requireFollowable(context, api, prefix);
+  }
   if (plan.changes.length === 0) {
     if (!flags.bool("wait") && !flags.bool("retry")) return 0;
-    return await followRollouts(context, api, { prefix, entries, writtenKeys });
+    return await followRollouts(context, api, { prefix, entries, writtenKeys }, retried);
   }
 
   // A dry run makes the same checks, so that a pull request fails before it is merged.
@@ -159,7 +164,7 @@ async function runSync(context: CommandContext): Promise<number> {
   }
 
   const written = await apply(context, api, target, { batches, unchanged: plan.unchanged });
-  return await followRollouts(context, api, { prefix, entries: written, writtenKeys });
+  return await followRollouts(context, api, { prefix, entries: written, writtenKeys }, retried);
 }
 
 /** Returns the exit code. */
@@ -167,8 +172,9 @@ async function followRollouts(
   context: CommandContext,
   api: ApiClient,
   synced: Synced,
+  retriedPrefixes: readonly string[],
 ): Promise<number> {
-  if (context.flags.bool("retry")) await retryRollouts(context, api, synced.prefix);
+  await retryRollouts(context, api, retriedPrefixes);
   if (context.flags.bool("wait")) return await waitForRollouts(context, api, synced);
 
   await announceRollouts(context, api, synced);

@@ -53,6 +53,19 @@ const result = (exitCode: number, text: string | RegExp) => ({
   output: typeof text === "string" ? expect.stringContaining(text) : expect.stringMatching(text),
 });
 
+const ok = (value: unknown) => ({ status: 200, body: JSON.stringify(value) });
+
+/** Returns the responses of an agent at which `web` has applied the keys under `app/`. */
+function scriptedRollout() {
+  const keys = ok([{ Key: "app/a", Value: btoa("1"), ModifyIndex: 5 }]);
+  const revision = revisionOf([{ prefix: "app/", entries: [{ Key: "app/a", ModifyIndex: 5 }] }]);
+  const Meta = { [RUN_META.prefixes]: "app/", [RUN_META.result]: `${revision} applied` };
+  const Service = { ID: "web", Meta };
+  const Checks = [{ CheckID: runCheckId("web"), Status: "passing" }];
+  const instances = ok([{ Node: { Node: "n" }, Service, Checks }]);
+  return { keys, instances };
+}
+
 test("prints progress, and succeeds only once all instances have the settings", async () => {
   const { sync, served } = await startOrders();
   const { exitCode, output } = await sync("two");
@@ -110,7 +123,7 @@ test("counts its time limit from the last progress", async () => {
 test("names a changed key that doesn't reach an app, and exits with 2 if it reaches none", async () => {
   const { lab, clock, addInstance, sync } = await startOrders(["-env=MODE"]);
   await lab.call("PUT", "kv/config/own/mode", 1);
-  addInstance("-name=worker", "-config=config/own/");
+  const worker = addInstance("-name=worker", "-config=config/own/");
   await clock.run(10_000);
 
   const overridden = await sync("two", "-wait -token=root");
@@ -118,6 +131,8 @@ test("names a changed key that doesn't reach an app, and exits with 2 if it reac
     result(0, `worker: ${PREFIX}mode doesn't reach the app, because config/own/mode overrides it`),
   );
   expect(overridden.output).not.toMatch(/Success|orders: config/);
+  worker.signal("SIGTERM");
+  await clock.run(10_000);
 
   await lab.platform.disk.replace("/repo/orders/user", Buffer.from("a"));
   expect(await sync("two")).toEqual(result(2, `orders: ${PREFIX}user doesn't reach the app`));
@@ -221,6 +236,9 @@ test("follows an app whose prefix is above that of the sync", async () => {
   expect(await sync("two", `-wait -token=${token}`, place)).toEqual(
     result(1, `needs key:read on all keys under ${PREFIX}`),
   );
+  expect(await sync("three", `-wait -token=${token}`, place)).toEqual(
+    result(1, /needs key:read on all keys .* Nothing was written/),
+  );
 });
 
 test.for([
@@ -231,7 +249,7 @@ test.for([
   const token = await lab.createToken(`${rules} ${KEYS}`);
 
   expect(await sync("two", `-wait -token=${token}`)).toEqual(
-    result(1, new RegExp(`No visible instance .* the token needs .*${permission}`)),
+    result(1, new RegExp(`can't see every instance .*${permission}.* Nothing was written`)),
   );
 });
 
@@ -242,7 +260,48 @@ test("mentions -wait only if an app reads the keys, and can't wait otherwise", a
 
   const elsewhere = '/repo/orders config/order./"`é';
   expect((await sync("two", "-prune", elsewhere)).output).not.toContain("-wait");
-  expect(await sync("two", "-wait", elsewhere)).toEqual(result(1, "No visible instance reads"));
+  expect(await sync("two", "-wait", elsewhere)).toEqual(result(1, "No instance reads"));
+});
+
+test("writes nothing if no instance would try the settings", async () => {
+  await using lab = await startSyncLab({ keys: { "app/a": "good" }, files: { a: "bad" } });
+  expect(await lab.run("kv sync -yes -wait /repo app")).toEqual(result(1, "omit -wait"));
+  expect(await lab.readKeys()).toEqual({ "app/a": "good" });
+});
+
+test.for([PREFIX, "config/", `${PREFIX}db/`])(
+  "writes nothing if a hidden service reads %s",
+  async (read) => {
+    const { lab, clock, sync } = await startOrders();
+    const register = (prefix: string) =>
+      lab.call("PUT", "agent/service/register", {
+        Name: "billing",
+        Meta: { [RUN_META.prefixes]: prefix },
+      });
+    await register("config/billing/");
+    expect(await sync("two")).toEqual(result(0, COMPLETE));
+
+    await register(read);
+    await clock.run(1000);
+    const { exitCode, output } = await sync("three");
+    expect([exitCode, output]).toEqual([1, expect.stringContaining("can't see every instance")]);
+    expect(output).not.toContain("billing");
+    expect(await lab.readKeys()).toEqual({ [`${PREFIX}mode`]: "two" });
+  },
+);
+
+test.for([
+  [{}, 0],
+  [{ "x-consul-results-filtered-by-acls": "true" }, 1],
+] as const)("with a Consul agent that sends %j, exits with %d", async ([headers, exitCode]) => {
+  const { keys, instances } = scriptedRollout();
+  const services = { ...ok({ web: [] }), headers };
+  const run = await runScripted({
+    args: ["kv", "sync", "-wait", "/repo", "app"],
+    files: { "/repo/a": "1" },
+    responses: [keys, { status: 404, body: "" }, services, services, instances, keys, instances],
+  });
+  expect(run.exitCode, run.stderr).toBe(exitCode);
 });
 
 test("dot keys are no conflict, and are not pruned", async () => {
@@ -268,18 +327,19 @@ test.for([
   [429, "rate limit exceeded", 0],
   [403, "ACL not found", 1],
 ] as const)("after a %d (%s), exits with %d", async ([status, body, exitCode]) => {
-  const ok = (value: unknown) => ({ status: 200, body: JSON.stringify(value) });
-  const keys = ok([{ Key: "app/a", Value: btoa("1"), ModifyIndex: 5 }]);
-  const revision = revisionOf([{ prefix: "app/", entries: [{ Key: "app/a", ModifyIndex: 5 }] }]);
-  const Meta = { [RUN_META.prefixes]: "app/", [RUN_META.result]: `${revision} applied` };
-  const Service = { ID: "web", Meta };
-  const Checks = [{ CheckID: runCheckId("web"), Status: "passing" }];
-  const instances = ok([{ Node: { Node: "n" }, Service, Checks }]);
-
+  const { keys, instances } = scriptedRollout();
   const run = await runScripted({
     args: ["kv", "sync", "-wait", "/repo", "app"],
     files: { "/repo/a": "1" },
-    responses: [keys, ok({ web: [] }), instances, { status, body }, keys, instances],
+    responses: [
+      keys,
+      ok({ Hidden: "no" }),
+      ok({ web: [] }),
+      instances,
+      { status, body },
+      keys,
+      instances,
+    ],
     onStderr: (_text, { clock }) => void clock.settle().then(() => clock.run(1000)),
   });
   expect(run).toMatchObject({ exitCode, stderr: expect.stringContaining(body) });

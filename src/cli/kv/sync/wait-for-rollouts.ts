@@ -17,12 +17,18 @@ import type { ApiClient } from "../../api/api-client.ts";
 import { Failure, type CommandContext } from "../../base/command.ts";
 import { printable } from "../../output/difference.ts";
 import { overlaps, RolloutReader, type RolloutTarget } from "../rollout-reader.ts";
+import {
+  CannotFollow,
+  findTargets,
+  READ_TIMEOUT_MS,
+  readInTime,
+  refuseHiddenKeys,
+  refuseHiddenService,
+} from "./rollout-targets.ts";
 import { reportUnusedKeys } from "./unused-keys.ts";
 
 const DEFAULT_TIMEOUT_MS = 600_000;
 const POLL_INTERVAL_MS = 1000;
-/** Longer than the 7 s for which an agent holds a request while the cluster has no leader. */
-export const READ_TIMEOUT_MS = 15_000;
 /** Matches the errors that a retry won't fix, such as a deleted token. */
 const PERMANENT_ERROR = /^Unexpected response code: 4(?!29)/;
 
@@ -120,6 +126,7 @@ class RolloutWait {
       }
       this.#lastError = "";
     } catch (error) {
+      if (error instanceof CannotFollow) throw failure(error.message);
       if (!(error instanceof RollcallError)) throw error;
       if (!signal.aborted) this.#noteError(error);
     }
@@ -132,29 +139,14 @@ class RolloutWait {
   }
 
   async #findRollouts(signal: AbortSignal): Promise<readonly Followed[]> {
-    const { prefix } = this.#synced;
-    const targets: RolloutTarget[] = [];
-    for (const service of await this.#read(signal, (reader) => reader.findServices(prefix))) {
-      const found = await this.#read(signal, (reader) => reader.findTargets(service, prefix));
-      targets.push(...(found ?? refuseHiddenService(service)));
-    }
-
-    if (targets.length === 0) {
-      throw failure(
-        `No visible instance reads "${prefix}" through "rollcall run -config". If one is running, the token needs service:read on its service and node:read on all nodes`,
-      );
-    }
+    const targets = await findTargets((read) => this.#read(signal, read), this.#synced.prefix);
     const initial = { line: "", notes: [], appliedCount: 0, isDone: false, wasDone: false };
     return targets.map((one) => ({ ...one, ...initial }));
   }
 
   async #readRollout(reader: RolloutReader, target: RolloutTarget): Promise<Rollout> {
     const { prefixes, service } = target;
-    const folders = await reader.readFolders(prefixes);
-    if (folders === undefined) {
-      const names = prefixes.join(" and ");
-      throw failure(`To follow ${service}, the token needs key:read on all keys under ${names}`);
-    }
+    const folders = (await reader.readFolders(prefixes)) ?? refuseHiddenKeys(target);
     for (const folder of folders) this.#requireUnchanged(service, folder);
 
     const records = (await reader.readInstances(service)) ?? refuseHiddenService(service);
@@ -197,9 +189,8 @@ class RolloutWait {
     followed.wasDone ||= followed.isDone;
   }
 
-  async #read<T>(signal: AbortSignal, read: (reader: RolloutReader) => Promise<T>): Promise<T> {
-    using deadline = deadlineSignal(this.#context.platform.clock, READ_TIMEOUT_MS, { signal });
-    return await read(new RolloutReader(this.#api, { signal: deadline.signal, consistent: true }));
+  #read<T>(signal: AbortSignal, read: (reader: RolloutReader) => Promise<T>): Promise<T> {
+    return readInTime(this.#context, this.#api, read, signal);
   }
 
   #noteError({ code, message }: RollcallError): void {
@@ -212,12 +203,6 @@ class RolloutWait {
 
 const versionUnder = (prefix: string, entries: readonly DirEntry[]): string =>
   unfilteredVersionOf([{ prefix, entries: entries.filter(({ Key }) => Key.startsWith(prefix)) }]);
-
-function refuseHiddenService(service: string): never {
-  throw failure(
-    `To follow ${service}, the token needs service:read on ${service} and node:read on all nodes`,
-  );
-}
 
 const failure = (problem: string, advice = ""): Failure =>
   new Failure(

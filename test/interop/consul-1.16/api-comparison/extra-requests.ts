@@ -66,6 +66,7 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["GET", "/v1/history"],
   ["DELETE", "/v1/history"],
   ["GET", "/v1/internal/ui/summary"],
+  ["GET", "/v1/internal/hidden-readers"],
   ["GET", "/v1/connect/troubleshoot?source=fx&destination=fx"],
   ["GET", "/v1/internal/ui/catalog-overview"],
   ["GET", "/v1/internal/ui/gateway-intentions/fx"],

@@ -569,6 +569,8 @@ export interface Endpoints {
       readonly lock?: string;
       /** Deletes the key after this duration unless it's written again first. By default, keys don't expire. */
       readonly ttl?: string;
+      /** Like `ttl`, but gives the exact time, in milliseconds since 1970. Agents that run Consul or Rollcall 3 ignore it. */
+      readonly "expires-at"?: number;
       /** Locks the key for this session ID and writes the value, or returns `false` if another session holds the lock. */
       readonly acquire?: string;
       /** With `acquire`, waits up to this long for the lock to become free. Waiting requests acquire the lock in the order they arrived. By default, the request doesn't wait. */
@@ -623,13 +625,19 @@ export interface Endpoints {
   };
   /** Update a prepared query. */
   "PUT /v1/query/:query": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. Agents that run Consul or Rollcall 3 ignore it. */
+      readonly cas?: number;
+    };
     readonly body: PreparedQueryInput;
     readonly answer: unknown;
   };
   /** Delete a prepared query. */
   "DELETE /v1/query/:query": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. Agents that run Consul or Rollcall 3 ignore it. */
+      readonly cas?: number;
+    };
     readonly body: undefined;
     readonly answer: unknown;
   };
@@ -903,7 +911,7 @@ export interface Endpoints {
   /** List changes to keys, the catalog, config entries, intentions and ACL objects. */
   "GET /v1/history": {
     readonly query: ReadQuery & {
-      /** A comma-separated list of change kinds to return: node, service, check, key, session, leader, snapshot, config-entry, intention, acl. Default: all kinds. */
+      /** A comma-separated list of change kinds to return: node, service, check, key, session, leader, snapshot, config-entry, intention, acl, query. Default: all kinds. */
       readonly kind?: string;
       /** Returns only changes to records whose names start with this prefix. */
       readonly prefix?: string;
@@ -1405,6 +1413,15 @@ export interface Endpoints {
   };
   /** Write a config entry. */
   "PUT /v1/config": {
+    readonly query: DcQuery & {
+      /** Check-and-set: changes the entry only if its `ModifyIndex` equals this number. A write with 0 succeeds only if the entry does not exist. */
+      readonly cas?: number;
+    };
+    readonly body: Readonly<Record<string, unknown>>;
+    readonly answer: boolean;
+  };
+  /** Restore a destination's intentions with their IDs and metadata. */
+  "PUT /v1/connect/intentions/restore": {
     readonly query: DcQuery & {
       /** Check-and-set: changes the entry only if its `ModifyIndex` equals this number. A write with 0 succeeds only if the entry does not exist. */
       readonly cas?: number;
@@ -4110,6 +4127,8 @@ export interface HistoryPage {
   readonly Gaps: readonly HistoryGap[] | null;
   /** The matching changes, newest first. */
   readonly Changes: readonly StateChange[] | null;
+  /** The keys that the requests on this page changed, but that `Changes` doesn't list. A request that changed only excluded keys appears only if it was a recursive delete or deleted several keys. Null if the server doesn't count them. */
+  readonly Omitted: readonly OmittedKeys[] | null;
   /** Pass this value as the `before` parameter to get the next page. Empty on the last page. */
   readonly Next: string;
 }
@@ -4628,6 +4647,8 @@ export interface KVTxnOp {
   readonly Index?: number;
   /** The ID of the session for `lock`, `unlock` and `check-session`. */
   readonly Session?: string;
+  /** For `set` and `cas`, when the key expires, in milliseconds since 1970. By default, it doesn't expire. Not available in Consul. */
+  readonly ExpiresAt?: number;
   /** Rollcall has no namespaces, so this field must be empty or `default`. */
   readonly Namespace?: string;
   /** Rollcall has no admin partitions, so this field must be empty or `default`. */
@@ -4645,6 +4666,10 @@ export interface KeyVersion {
   readonly Flags: number;
   /** The key's value, as Base64-encoded bytes. Null if the value is empty. */
   readonly Value: string | null;
+  /** When the key expires, in milliseconds since 1970. Omitted if the key doesn't expire. */
+  readonly ExpiresAt?: number;
+  /** True if the list ends here because the earlier values were replaced before your policy was created or last edited. A token with `acl:write` can read them. */
+  readonly HasWithheldEarlier?: boolean;
 }
 
 export interface KeyringArgs {
@@ -5050,6 +5075,19 @@ export interface NotifyTest {
   readonly Receivers: readonly TestDelivery[] | null;
 }
 
+export interface OmittedKeys {
+  /** The Raft index of the request that changed these keys. */
+  readonly Index: number;
+  /** Why the keys aren't listed: `excluded` if they're under one of the `history.exclude_prefixes`, or `permission` if you can't read them. `permission` is reported only with the `request` parameter, and only if you can see another change of that request. */
+  readonly Reason: string;
+  /** The excluded prefix. Empty for `permission`. */
+  readonly Prefix: string;
+  /** The number of keys. It can include keys outside of the `prefix` parameter. */
+  readonly Count: number;
+  /** `deleted` if the request deleted any of them, or else `changed`. */
+  readonly Action: string;
+}
+
 export interface OperatorHealthReply {
   /** True if all servers in the datacenter are healthy. */
   readonly Healthy: boolean;
@@ -5276,8 +5314,10 @@ export interface PreviousValue {
   readonly Index: number;
   /** The key's flags before the change. */
   readonly Flags: number;
-  /** The previous value, Base64-encoded. For config entries, intentions, policies, roles and binding rules, this is the whole entry as JSON. For tokens, it includes only the policies and roles. */
+  /** The previous value, Base64-encoded. For config entries, intentions, prepared queries, policies, roles and binding rules, this is the whole entry as JSON. For tokens, it includes only the policies and roles. A query's token is always `<hidden>`. */
   readonly Value: string | null;
+  /** When the key expires, in milliseconds since 1970. Omitted if the key doesn't expire. */
+  readonly ExpiresAt?: number;
 }
 
 export interface ProxyConfigEntry {
@@ -6382,13 +6422,13 @@ export interface StateChange {
   readonly Index: number;
   /** The time of the request, or null if unknown. */
   readonly Time: string | null;
-  /** What changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention` or `acl`. */
+  /** What changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention`, `acl` or `query`. */
   readonly Kind: string;
   /** What happened: `created`, `changed` or `deleted`; `elected` for a leader, and `restored` for a snapshot. */
   readonly Action: string;
   /** The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row represents several changes, this is the common prefix of their names. */
   readonly Name: string;
-  /** The ID of the changed policy, role or binding rule. */
+  /** The ID of the changed policy, role, binding rule or prepared query. */
   readonly ID?: string;
   /** The name of the node that the changed record belongs to. */
   readonly Node?: string;
@@ -6412,7 +6452,7 @@ export interface StateChange {
   readonly Author?: ChangeAuthor | null;
   /** The record's value before the change. Included only with the `values` parameter. */
   readonly Previous?: PreviousValue | null;
-  /** Why `Previous` is omitted: `permission` if you don't have write access to the record, or `not-kept` if the value isn't in the history. */
+  /** Why `Previous` is omitted: `permission` if you don't have write access to the record, `newer-policy` if that access comes from a policy that was created or edited after the change, or `not-kept` if the value isn't in the history. */
   readonly Withheld?: string;
 }
 

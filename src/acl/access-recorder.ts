@@ -82,6 +82,14 @@ class RecordingAuthorizer implements Authorizer {
     this.#used = used;
   }
 
+  get policies(): Authorizer["policies"] {
+    return this.#authorizer.policies;
+  }
+
+  withPolicies(policies: Authorizer["policies"]): Authorizer {
+    return this.#authorizer.withPolicies(policies);
+  }
+
   allows(resource: AclResource, name: string, access: AclAccess): boolean {
     const isAllowed = this.#authorizer.allows(resource, name, access);
     // A list request is about all names under a prefix.

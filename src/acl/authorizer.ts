@@ -28,6 +28,8 @@ export interface NamedPolicy {
   readonly id: string;
   readonly name: string;
   readonly rules: PolicyRules;
+  /** The text of the rules, if the policy is a stored record. */
+  readonly text?: string;
 }
 
 export interface Decision {
@@ -73,6 +75,9 @@ export interface Authorizer {
   explain(resource: AclResource, name: string, access: AclAccess): Decision;
   /** The services that a rule for their exact name allows to register, as the rules spell them. */
   readonly ownServices: readonly string[];
+  readonly policies: readonly NamedPolicy[];
+  /** Returns the permissions of other policies, with the same default policy. */
+  withPolicies(policies: readonly NamedPolicy[]): Authorizer;
 }
 
 /** The token of a request, with its permissions. */
@@ -95,7 +100,7 @@ export function createAuthorizer(
   policies: readonly NamedPolicy[],
   defaultPolicy: "allow" | "deny",
 ): Authorizer {
-  return new RuleAuthorizer(tablesOf(policies), defaultPolicy);
+  return new RuleAuthorizer(policies, defaultPolicy);
 }
 
 /** The authorizers for imported records, by the list of the resources that they may read. */
@@ -166,6 +171,8 @@ function addDerivedIntentions({ service, intention }: Tables): void {
 }
 
 class RuleAuthorizer implements Authorizer {
+  readonly policies: readonly NamedPolicy[];
+  readonly #defaultPolicy: "allow" | "deny";
   readonly ownServices: readonly string[];
   /** The rules for the intentions of `*`, after their first use. */
   #wildcardRules: Readonly<Record<"read" | "write", SourcedRule | undefined>> | undefined;
@@ -175,7 +182,10 @@ class RuleAuthorizer implements Authorizer {
   /** Whether a rule, and not only the default policy, allows to write some service. */
   readonly #writesService: boolean;
 
-  constructor(tables: Tables, defaultPolicy: "allow" | "deny") {
+  constructor(policies: readonly NamedPolicy[], defaultPolicy: "allow" | "deny") {
+    this.policies = policies;
+    this.#defaultPolicy = defaultPolicy;
+    const tables = tablesOf(policies);
     const { exact, prefix } = tables.service;
     this.#writesService = [...exact.values(), ...prefix.values()].some(
       ({ rank }) => rank === RANKS.write,
@@ -198,6 +208,10 @@ class RuleAuthorizer implements Authorizer {
       const rulesOfResource = this.#rules[resource];
       return rulesOfResource.rankOf(rulesOfResource.findWeakest(""));
     });
+  }
+
+  withPolicies(policies: readonly NamedPolicy[]): Authorizer {
+    return new RuleAuthorizer(policies, this.#defaultPolicy);
   }
 
   allows(resource: AclResource, name: string, access: AclAccess): boolean {

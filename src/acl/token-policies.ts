@@ -82,5 +82,5 @@ export function policyIdsOf(token: AclToken, roles: readonly AclRole[]): readonl
 
 const toNamedPolicy = oncePer(({ ID, Name, Rules, Syntax }: AclPolicy): NamedPolicy => {
   const rules = parsePolicy(Rules, Syntax === 1 ? "legacy" : "current");
-  return { id: ID, name: Name, rules };
+  return { id: ID, name: Name, rules, text: Rules };
 });

@@ -143,6 +143,7 @@ export const RESPONSES = {
   "POST /v1/acl/oidc/callback": () => m.AclToken,
   "POST /v1/acl/logout": () => m.bool(),
   "PUT /v1/config": () => m.bool(),
+  "PUT /v1/connect/intentions/restore": () => m.bool(),
   "GET /v1/config/:kindAndName": () => m.struct("ConfigEntry", { Kind: m.text(), Name: m.text(), ModifyIndex: m.int() }),
   "GET /v1/config/:kind": () => m.list(m.struct("ConfigEntry", { Kind: m.text(), Name: m.text(), ModifyIndex: m.int() })),
   "GET /v1/config/exported-services/:name": () => m.CONFIG_ENTRIES["exported-services"],

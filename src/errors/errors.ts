@@ -13,6 +13,8 @@ export const ERRORS = {
   /** No server could look up the token. This is an outage, for which Consul also returns 403. */
   "token/unresolved": { status: 403, text: "Permission denied" },
   "request/not-found": { status: 404, text: "Not found" },
+  /** The index of a check-and-set write is not the current one. */
+  "request/conflict": { status: 409, text: "The record has changed" },
   "request/too-large": { status: 413, text: "Request body too large" },
   "request/rate-limited": { status: 429, text: "Rate limit reached, try again later" },
   /** Concerns the agent that returns it, not the request: client agents use another server. */

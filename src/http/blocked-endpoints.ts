@@ -22,6 +22,7 @@ const PATHS_OF_CHANGES: Readonly<Record<Exclude<ChangeKind, "key">, readonly str
   "config-entry": ["config/"],
   intention: ["config/service-intentions", "connect/intentions"],
   acl: ["acl/token", "acl/polic", "acl/role", "acl/auth-method", "acl/binding-rule"],
+  query: ["query"],
   leader: ["status/leader"],
   snapshot: [],
 };

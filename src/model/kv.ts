@@ -18,6 +18,15 @@ import {
 } from "./schema/schema.ts";
 import { zeroValue } from "./schema/zero-value.ts";
 
+export const EXPIRES_AT = extension(
+  omitEmpty(
+    int({
+      description:
+        "When the key expires, in milliseconds since 1970. Omitted if the key doesn't expire.",
+    }),
+  ),
+);
+
 /** An entry of the KV store. `Key` represents arbitrary bytes (see encoding/go/key-text.ts). */
 export const DirEntry = stored(
   struct(
@@ -36,8 +45,7 @@ export const DirEntry = stored(
       ),
       ...RAFT_INDEXES,
     },
-    // When the leader deletes the key, in milliseconds since 1970. Only keys with a TTL have it.
-    { ExpiresAt: extension(int()) },
+    { ExpiresAt: EXPIRES_AT },
   ),
 );
 export type DirEntry = Static<typeof DirEntry>;
@@ -52,6 +60,15 @@ export const KeyVersion = struct("KeyVersion", {
   IsDeleted: omitEmpty(bool({ description: "True if this write deleted the key." })),
   Flags: uint64({ description: COMMON_MEANINGS.Flags }),
   Value: bytes({ description: COMMON_MEANINGS.Value }),
+  ExpiresAt: EXPIRES_AT,
+  HasWithheldEarlier: extension(
+    omitEmpty(
+      bool({
+        description:
+          "True if the list ends here because the earlier values were replaced before your policy was created or last edited. A token with `acl:write` can read them.",
+      }),
+    ),
+  ),
 });
 export type KeyVersion = Static<typeof KeyVersion>;
 

@@ -136,6 +136,12 @@ const KvTxnOp = struct("KVTxnOp", {
       "The `ModifyIndex` that the key must have for `cas`, `delete-cas` and `check-index`. With `cas`, 0 means that the key must not exist.",
   }),
   Session: text({ description: "The ID of the session for `lock`, `unlock` and `check-session`." }),
+  ExpiresAt: omitEmpty(
+    int({
+      description:
+        "For `set` and `cas`, when the key expires, in milliseconds since 1970. By default, it doesn't expire. Not available in Consul.",
+    }),
+  ),
   ...SCOPE,
 });
 

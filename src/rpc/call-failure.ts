@@ -41,6 +41,7 @@ const CODES: Readonly<Partial<Record<ErrorReason, ErrorCode>>> = {
   "token-unresolved": "token/unresolved",
   "acl-record-missing": "request/forbidden",
   "peering-secret-invalid": "request/forbidden",
+  "index-stale": "request/conflict",
   "acls-disabled": "feature/disabled",
   "no-leader": "raft/no-leader",
   "datacenter-unknown": "dc/unknown",

@@ -65,6 +65,7 @@ export {
   noServers,
   notSent,
   outcomeOf,
+  plainErrorOfText,
 } from "./call-failure.ts";
 export type { CallOptions } from "./connections/client-connection.ts";
 export { chainWrappers } from "./wrappers.ts";
@@ -98,7 +99,7 @@ export {
   type CacheControl,
 } from "./cache/agent-cache.ts";
 export type { CachedQuery, CachedResult, SavedResults } from "./cache/agent-cache.ts";
-export { decodeReply, type Encoding } from "./methods/method.ts";
+export { decodeReply, type Conditional, type Encoding } from "./methods/method.ts";
 export { withOutageDeadline } from "./outage-deadline.ts";
 export * from "./feeds/fail-open.ts";
 export { LastReply } from "./cache/last-reply.ts";

@@ -62,7 +62,15 @@ export async function runKeyOperations(
 
 /** Returns the body of a transaction. */
 export function encodeKeyOperations(ops: readonly KeyOperation[]): string {
-  const defaults = { Value: null, Flags: 0n, Index: 0n, Session: "", Namespace: "", Partition: "" };
+  const defaults = {
+    Value: null,
+    Flags: 0n,
+    Index: 0n,
+    Session: "",
+    ExpiresAt: 0,
+    Namespace: "",
+    Partition: "",
+  };
   return encodeOps(
     ops.map((op) => ({ KV: { ...defaults, ...op }, Node: null, Service: null, Check: null })),
   );

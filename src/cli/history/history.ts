@@ -40,7 +40,7 @@ const FILTERS = [
   flag(
     "text",
     "kind",
-    "Comma-separated kinds to show: key, config-entry, intention, service, check, node, acl.",
+    "Comma-separated kinds to show: key, config-entry, intention, service, check, node, acl, query.",
   ),
   flag(
     "text",
@@ -228,7 +228,7 @@ async function readDifferences(
   const wanted = new Set(rows.filter(hasValue).map((row) => idOf(row, row.Index)));
   const query = {
     // A later change can have given a policy or role another name.
-    prefix: kinds.has("acl") ? "" : prefix,
+    prefix: kinds.has("acl") || kinds.has("query") ? "" : prefix,
     kind: [...kinds].join(),
     values: true,
     after: rows.at(-1)?.Index,
@@ -246,11 +246,14 @@ async function readDifferences(
 }
 
 const VALUE_KINDS: readonly string[] = ["key", "config-entry", "intention"];
-type Version = StateChange["Previous"];
+type Version = Omit<NonNullable<StateChange["Previous"]>, "ExpiresAt"> | null;
 
 async function formatRow(api: ApiClient, row: StateChange, replaced: Version): Promise<string> {
   if (row.Withheld === "permission") {
     return "  (viewing the previous value requires write access)\n";
+  }
+  if (row.Withheld === "newer-policy") {
+    return "  (your policy was created or edited after this change; a token with acl:write can view the previous value)\n";
   }
   if (row.Withheld) return "  (the previous value was not kept)\n";
   const next = row.Action === "deleted" ? null : (replaced ?? (await readCurrent(api, row)));
@@ -278,21 +281,32 @@ async function readCurrent(
     const { entry } = await readKey(api, Name);
     return entry && { ...entry, Index: entry.ModifyIndex };
   }
-  const response = await (Kind === "acl"
-    ? readAclRecord(api, Name, ID)
+  const response = await (ID !== ""
+    ? readById(api, Kind === "acl" ? Name : "query/", ID)
     : api.request("GET /v1/config/:kindAndName", {
         path: `${Kind === "intention" ? "service-intentions/" : ""}${Name}`,
       }));
   if (response.status === 404 || isPathRefused(response)) return undefined;
 
-  const { ModifyIndex } = response.value();
+  const [{ ModifyIndex = 0 } = {}] = [response.value() ?? []].flat();
   // A development agent indents its responses.
   const compact = response.body.replaceAll(/\n\s*|("[^"\\]*(?:\\.[^"\\]*)*")| /g, "$1");
-  return { Index: ModifyIndex, Flags: 0n, Value: Buffer.from(compact) };
+  return {
+    Index: ModifyIndex,
+    Flags: 0n,
+    Value: Buffer.from(Kind === "query" ? hideToken(compact) : compact),
+  };
 }
 
+/** Returns the only query of a list as the history has it. */
+const hideToken = (list: string): string =>
+  list
+    .slice(1, list.lastIndexOf("]"))
+    .replace(/"Token":"(?:[^"\\]|\\.)+"/, String.raw`"Token":"\u003chidden\u003e"`);
+
 /** @param name the record's kind and name, such as `policy/web` */
-function readAclRecord(api: ApiClient, name: string, path: string) {
+function readById(api: ApiClient, name: string, path: string) {
+  if (name === "query/") return api.request("GET /v1/query/:query", { path });
   if (name.startsWith("policy/")) return api.request("GET /v1/acl/policy/:policy", { path });
   if (name.startsWith("role/")) return api.request("GET /v1/acl/role/:role", { path });
   return api.request("GET /v1/acl/binding-rule/:rule", { path });

@@ -26,6 +26,7 @@ import {
   type TSchema,
 } from "../../model/index.ts";
 import { auditName } from "../audit.ts";
+import { BLOCKED_TEXT } from "../blocked-endpoints.ts";
 import {
   CACHED_PARAMETERS,
   DC_PARAMETERS,
@@ -64,12 +65,15 @@ const BODIES = Object.fromEntries(
 const EMPTY_OBJECT = jsonBody(map(any()))({});
 const writtenBody = jsonBody(bool());
 
-async function putEntry(request: HttpRequest): Promise<HttpResponse> {
+async function putEntry(request: HttpRequest, isRestore = false): Promise<HttpResponse> {
   const { query, context } = request;
   const body = await request.readBody();
   request.reserveMemory(estimateDecodedBytes(body));
   const entry = decodeBody(body);
   request.decodedBody = entry;
+  if (isRestore && entry.Kind !== "service-intentions") {
+    throw badRequest("Invalid restore: Kind must be service-intentions");
+  }
   const ModifyIndex = expectedIndex(request);
   const isWritten = await context.delegate.call("ConfigEntry.Apply", {
     Datacenter: query.get("dc"),
@@ -77,6 +81,7 @@ async function putEntry(request: HttpRequest): Promise<HttpResponse> {
     Op: query.has("cas") ? "upsert-cas" : "upsert",
     Entry: { ...entry, ModifyIndex },
     ...(hasNewestFields(entry) && { hasNewestFields: true }),
+    ...(isRestore && { isRestore }),
   });
   return respond(writtenBody(isWritten));
 }
@@ -248,7 +253,26 @@ export const configEntryRoutes = [
       query: { ...DC_PARAMETERS, ...CAS },
       requestBody: { description: "The entry, with its `Kind` and `Name`", schema: map(any()) },
       responses: { 200: { description: "Whether the entry was written", schema: bool() } },
-      handle: putEntry,
+      handle: (request) => putEntry(request),
+    },
+  }),
+  defineRoute("/v1/connect/intentions/restore", TAG, {
+    audit: auditEntry,
+    PUT: {
+      summary: "Restore a destination's intentions with their IDs and metadata",
+      description:
+        "Writes back an earlier version returned by `GET /v1/history?values`. The write is rejected if it would change the ID of an existing intention. Not available in Consul.",
+      permission: "by-server",
+      query: { ...DC_PARAMETERS, ...CAS },
+      requestBody: { description: "The `service-intentions` entry", schema: map(any()) },
+      responses: { 200: { description: "Whether the entry was written", schema: bool() } },
+      handle: (request) => {
+        // The operator may have blocked the endpoint that makes the same change.
+        if (request.config.http.blockEndpoints.some((prefix) => "/v1/config".startsWith(prefix))) {
+          throw new RollcallError("request/forbidden", BLOCKED_TEXT);
+        }
+        return putEntry(request, true);
+      },
     },
   }),
   defineRoute("/v1/config/:kindAndName", TAG, {

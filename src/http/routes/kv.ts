@@ -9,11 +9,12 @@ import {
   KeyVersion,
   list,
   keyMatcher,
+  kvTxnOp,
   text,
   ZERO_KV_ENTRY,
   type KvsOp,
 } from "../../model/index.ts";
-import type { QueryMeta, QueryOptions } from "../../rpc/index.ts";
+import { plainErrorOfText, type QueryMeta, type QueryOptions } from "../../rpc/index.ts";
 import {
   DC_PARAMETERS,
   queryOptions,
@@ -169,7 +170,7 @@ async function put(request: HttpRequest): Promise<HttpResponse> {
   const options = queryOptions(request);
   const key = requireKey(request);
   rejectCombined(request, ["cas", "acquire", "release"]);
-  rejectCombined(request, ["fence", "ttl", "acquire", "release"]);
+  rejectCombined(request, ["fence", "ttl", "expires-at", "acquire", "release"]);
   const flags = query.has("flags") ? parseUnsigned(query.get("flags")) : 0n;
   const cas = query.has("cas") ? parseUnsigned(query.get("cas")) : 0n;
   const op: KvsOp = query.has("release")
@@ -194,8 +195,25 @@ async function put(request: HttpRequest): Promise<HttpResponse> {
   if (op === "lock") return acquire(request, options, entry);
   if (query.has("fence")) return applyFenced(request, options, op, entry);
   if (query.has("ttl")) return applyExpiring(request, options, op, entry);
+  if (query.has("expires-at")) return applyWithExpiry(request, options, op, entry);
   const isApplied = await apply(request, options, op, entry);
   return respond(resultBody(op === "set" || isApplied));
+}
+
+async function applyWithExpiry(
+  { query, context }: HttpRequest,
+  { Datacenter, Token }: QueryOptions,
+  op: KvsOp,
+  entry: DirEntry,
+): Promise<HttpResponse> {
+  const time = query.get("expires-at");
+  if (!/^[1-9]\d{0,14}$/.test(time)) throw badRequest("Invalid expires-at");
+  const Ops = [kvTxnOp(op, { ...entry, ExpiresAt: Number(time) })];
+  const args = { Datacenter, Token, Ops, hasExpiry: true };
+  const [failure] = (await context.delegate.call("Txn.Apply", args)).Errors ?? [];
+  const error = failure && plainErrorOfText(failure.What);
+  if (error !== undefined && error.code !== "request/conflict") throw error;
+  return respond(resultBody(error === undefined));
 }
 
 async function applyExpiring(
@@ -396,6 +414,11 @@ export const kvRoutes = [
           description:
             "Deletes the key after this duration unless it's written again first. By default, keys don't expire.",
           type: "duration",
+        },
+        "expires-at": {
+          description:
+            "Like `ttl`, but gives the exact time, in milliseconds since 1970. Agents that run Consul or Rollcall 3 ignore it.",
+          type: "integer",
         },
         acquire: {
           description:

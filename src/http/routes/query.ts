@@ -13,6 +13,7 @@ import {
   ZERO_QUERY,
 } from "../../model/index.ts";
 import type { PreparedQueryExecution } from "../../rpc/index.ts";
+import { CAS_PARAMETERS, CAS_RESPONSES, withCas } from "../check-and-set.ts";
 import {
   CACHED_PARAMETERS,
   DC_PARAMETERS,
@@ -100,9 +101,15 @@ async function remove(request: HttpRequest): Promise<HttpResponse> {
   return EMPTY_RESPONSE;
 }
 
-function apply(request: HttpRequest, Op: "create" | "update" | "delete", Query: PreparedQuery) {
-  const Datacenter = request.query.get("dc");
-  const args = { Datacenter, Op, Query, Token: tokenOf(request) };
+function apply(request: HttpRequest, Op: "create" | "update" | "delete", given: PreparedQuery) {
+  const [Query, condition] = withCas(request, given);
+  const args = {
+    Datacenter: request.query.get("dc"),
+    Op,
+    Query,
+    Token: tokenOf(request),
+    ...condition,
+  };
   return request.context.delegate.call("PreparedQuery.Apply", args);
 }
 
@@ -278,17 +285,18 @@ export const queryRoutes = [
       },
       PUT: {
         summary: "Update a prepared query",
+        description: "With `cas=0`, recreates a deleted query under its ID.",
         permission: "by-server",
-        query: DC_PARAMETERS,
+        query: { ...DC_PARAMETERS, ...CAS_PARAMETERS },
         requestBody: { description: "The query, without an ID", schema: PreparedQuery },
-        responses: EMPTY_SUCCESS,
+        responses: { ...EMPTY_SUCCESS, ...CAS_RESPONSES },
         handle: update,
       },
       DELETE: {
         summary: "Delete a prepared query",
         permission: "by-server",
-        query: DC_PARAMETERS,
-        responses: EMPTY_SUCCESS,
+        query: { ...DC_PARAMETERS, ...CAS_PARAMETERS },
+        responses: { ...EMPTY_SUCCESS, ...CAS_RESPONSES },
         handle: remove,
       },
     },

@@ -63,7 +63,9 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function write(request: HttpRequest, Ops: readonly TxnOp[]): Promise<HttpResponse> {
-  const args = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Ops };
+  const plain = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Ops };
+  const hasExpiry = Ops.some(({ KV }) => KV?.DirEnt.ExpiresAt !== undefined);
+  const args = hasExpiry ? { ...plain, hasExpiry } : plain;
   const response = await request.context.delegate.call("Txn.Apply", args);
   noteDenial(request, response);
   return respond(writtenBody(response), [], statusOf(response));
@@ -115,7 +117,7 @@ function toTxnOp(request: HttpRequest, op: ApiTxnOp): TxnOp | undefined {
 }
 
 function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullable<TxnOp["KV"]> {
-  const { Verb, Key, Value, Flags, Session, Namespace, Partition } = op;
+  const { Verb, Key, Value, Flags, Session, ExpiresAt, Namespace, Partition } = op;
   requireLocalScope({ Namespace, Partition });
   const isTree = Verb === "get-tree" || Verb === "delete-tree";
   rejectBlockedKey(request.config.http.blockEndpoints, Key, isTree ? "tree" : "key");
@@ -127,19 +129,16 @@ function kvOp(request: HttpRequest, op: NonNullable<ApiTxnOp["KV"]>): NonNullabl
     );
   }
   const ModifyIndex = toIndex(op.Index);
-  return {
-    Verb,
-    DirEnt: {
-      LockIndex: 0,
-      Key,
-      Flags,
-      Value: sizeBytes === 0 ? null : Value,
-      Session,
-      CreateIndex: 0,
-      ModifyIndex,
-    },
-    HasEmptyResult: false,
+  const entry = {
+    LockIndex: 0,
+    Key,
+    Flags,
+    Value: sizeBytes === 0 ? null : Value,
+    Session,
+    CreateIndex: 0,
+    ModifyIndex,
   };
+  return { Verb, DirEnt: ExpiresAt === 0 ? entry : { ...entry, ExpiresAt }, HasEmptyResult: false };
 }
 
 function serviceOp(op: NonNullable<ApiTxnOp["Service"]>): NonNullable<TxnOp["Service"]> {

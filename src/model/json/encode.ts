@@ -263,7 +263,9 @@ function emptyTest(schema: FieldSchema): ((value: unknown) => boolean) | undefin
     case "int":
     case "float":
     case "duration":
-      return schema["x-nullable"] === true ? (value) => value === null : (value) => value === 0;
+      return schema["x-nullable"] === true
+        ? (value) => value === null
+        : (value) => value === 0 || value === undefined;
     case "uint64":
       return (value) => value === 0n;
     case "list":

@@ -2,6 +2,7 @@
  * The history of the cluster: the changes that each server records while it applies commands.
  * Consul has none.
  */
+import { EXPIRES_AT } from "../kv.ts";
 import {
   bool,
   bytes,
@@ -31,6 +32,7 @@ export const CHANGE_KINDS = [
   "config-entry",
   "intention",
   "acl",
+  "query",
 ] as const;
 export type ChangeKind = (typeof CHANGE_KINDS)[number];
 
@@ -59,8 +61,9 @@ const PreviousValue = struct("PreviousValue", {
   Flags: uint64({ description: "The key's flags before the change." }),
   Value: bytes({
     description:
-      "The previous value, Base64-encoded. For config entries, intentions, policies, roles and binding rules, this is the whole entry as JSON. For tokens, it includes only the policies and roles.",
+      "The previous value, Base64-encoded. For config entries, intentions, prepared queries, policies, roles and binding rules, this is the whole entry as JSON. For tokens, it includes only the policies and roles. A query's token is always `<hidden>`.",
   }),
+  ExpiresAt: EXPIRES_AT,
 });
 
 export const StateChange = struct("StateChange", {
@@ -73,7 +76,7 @@ export const StateChange = struct("StateChange", {
   }),
   Kind: text<ChangeKind>({
     description:
-      "What changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention` or `acl`.",
+      "What changed: `node`, `service`, `check`, `key`, `session`, `leader`, `snapshot`, `config-entry`, `intention`, `acl` or `query`.",
   }),
   Action: text({
     description:
@@ -83,7 +86,9 @@ export const StateChange = struct("StateChange", {
     description:
       "The name of the changed record, as `KIND/NAME` for config entries and ACL records. If the row represents several changes, this is the common prefix of their names.",
   }),
-  ID: optional(text({ description: "The ID of the changed policy, role or binding rule." })),
+  ID: optional(
+    text({ description: "The ID of the changed policy, role, binding rule or prepared query." }),
+  ),
   Node: omitEmpty(
     text({ description: "The name of the node that the changed record belongs to." }),
   ),
@@ -132,9 +137,9 @@ export const StateChange = struct("StateChange", {
     optional(pointer(PreviousValue)),
   ),
   Withheld: optional(
-    text<"" | "permission" | "not-kept">({
+    text<"" | "permission" | "newer-policy" | "not-kept">({
       description:
-        "Why `Previous` is omitted: `permission` if you don't have write access to the record, or `not-kept` if the value isn't in the history.",
+        "Why `Previous` is omitted: `permission` if you don't have write access to the record, `newer-policy` if that access comes from a policy that was created or edited after the change, or `not-kept` if the value isn't in the history.",
     }),
   ),
 });
@@ -156,6 +161,20 @@ const HistoryGap = struct("HistoryGap", {
 });
 export type HistoryGap = Static<typeof HistoryGap>;
 
+const OmittedKeys = struct("OmittedKeys", {
+  Index: int({ description: "The Raft index of the request that changed these keys." }),
+  Reason: text<"excluded" | "permission">({
+    description:
+      "Why the keys aren't listed: `excluded` if they're under one of the `history.exclude_prefixes`, or `permission` if you can't read them. `permission` is reported only with the `request` parameter, and only if you can see another change of that request.",
+  }),
+  Prefix: text({ description: "The excluded prefix. Empty for `permission`." }),
+  Count: int({
+    description: "The number of keys. It can include keys outside of the `prefix` parameter.",
+  }),
+  Action: text({ description: "`deleted` if the request deleted any of them, or else `changed`." }),
+});
+export type OmittedKeys = Static<typeof OmittedKeys>;
+
 export const HISTORY_PAGE = {
   Server: text({
     description:
@@ -168,6 +187,10 @@ export const HISTORY_PAGE = {
   }),
   Changes: list(StateChange, {
     description: "The matching changes, newest first.",
+  }),
+  Omitted: list(OmittedKeys, {
+    description:
+      "The keys that the requests on this page changed, but that `Changes` doesn't list. A request that changed only excluded keys appears only if it was a recursive delete or deleted several keys. Null if the server doesn't count them.",
   }),
   Next: text({
     description:

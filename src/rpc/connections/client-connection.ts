@@ -29,7 +29,13 @@ import type { GrpcCalls } from "../grpc-call.ts";
 import type { IncompleteReplies } from "./incomplete-replies.ts";
 import { consulReleaseOf, isConsul, type RemoteServer } from "../known-server.ts";
 import { returningEarly } from "../leader-retry.ts";
-import { decodeReply, wireNameOf, type Encoding, type Method } from "../methods/method.ts";
+import {
+  decodeReply,
+  variantOf,
+  wireNameOf,
+  type Encoding,
+  type Method,
+} from "../methods/method.ts";
 import { isWatch, waitsForChange } from "../methods/query.ts";
 import { isMovable, METHODS, type RemoteMethodName, type RemoteMethods } from "../methods/table.ts";
 import { rpcMessageArena, writeRpcRequestHeader, type RpcResponseHeader } from "../wire/index.ts";
@@ -337,6 +343,13 @@ export class ClientConnection implements Disposable {
     const mayMove = isMovable(method) || onPush !== undefined;
     const limits = { signal, origin, onPush, isLastResort, delta, isMovable: mayMove };
     const isMissing = consulReleaseOf(server) !== undefined && definition.isRollcallOnly === true;
+    const variant = variantOf(definition, args);
+    if (variant !== undefined) {
+      return this.#send(method, definition, args, limits).catch((error: unknown) => {
+        if (!isUnknownMethod(error)) throw error;
+        throw errorOfText(`rpc: can't find method ${variant}: upgrade the servers first`);
+      });
+    }
     if (fallback === undefined) {
       if (isMissing) return Promise.reject(errorOfText(`rpc: can't find method ${method}`));
       return this.#send(method, definition, args, limits);

@@ -69,8 +69,10 @@ export interface ConfigEntryWrite<Op extends string> {
   readonly Op: Op;
   /** Whether the entry has a field that Consul 1.16 would drop without an error. */
   readonly hasNewestFields?: boolean;
+  /** Whether the intentions in the entry keep their IDs, metadata and times. */
+  readonly isRestore?: boolean;
 }
-type WireWrite = Required<Omit<ConfigEntryWrite<string>, "hasNewestFields">>;
+type WireWrite = Required<Omit<ConfigEntryWrite<string>, "hasNewestFields" | "isRestore">>;
 
 const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
 
@@ -251,6 +253,7 @@ export const CONFIG_ENTRY = {
   "ConfigEntry.Apply": method<EntryUpsert, boolean>({
     ...apply,
     timer: "config_entry.apply",
+    variant: { name: "ConfigEntry.Restore", flag: "isRestore" },
     wireName: ({ hasNewestFields }) => (hasNewestFields ? APPLY_NEWEST : "ConfigEntry.Apply"),
     // The server lacks `ConfigEntry.ApplyNewest`, so it runs Consul. Test its version by asking for
     // a `file-system-certificate`: versions that know this kind also know most of the newest

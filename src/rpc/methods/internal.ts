@@ -229,16 +229,17 @@ export const INTERNAL = {
     args: queryArgs(HISTORY_FILTER),
     reply: answer(HISTORY_PAGE, {
       toWire: (value) => value,
-      fromWire: ({ Server, Since, Gaps, Changes, Next }) => ({
+      fromWire: ({ Server, Since, Gaps, Changes, Omitted, Next }) => ({
         Server,
         Since,
         Gaps,
         Changes,
+        Omitted,
         Next,
       }),
     }),
     fallback: async () => ({
-      value: { Server: "", Since: timeAt(0), Gaps: [], Changes: [], Next: "" },
+      value: { Server: "", Since: timeAt(0), Gaps: [], Changes: [], Omitted: null, Next: "" },
       meta: { Index: 1, KnownLeader: true, LastContactMs: 0 },
     }),
   }),

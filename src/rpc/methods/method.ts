@@ -44,9 +44,37 @@ export interface Encoding<A, R> {
    * with that name.
    */
   readonly wireName?: string | ((args: A) => string);
+  readonly variant?: MethodVariant;
   readonly args: ArgsCodec<A>;
   readonly reply: ReplyCodec<R, A>;
 }
+
+/**
+ * A second name of a method, for calls that an older server would run with another meaning, because
+ * it skips unknown fields. Such a server does not know the name, so it refuses the call.
+ */
+export interface MethodVariant {
+  readonly name: string;
+  /** The boolean argument that selects the name. Messages do not contain it. */
+  readonly flag: string;
+}
+
+export const variantOf = <A>({ variant }: Encoding<A, unknown>, args: A): string | undefined =>
+  variant && (args as Readonly<Record<string, unknown>>)[variant.flag] ? variant.name : undefined;
+
+/** The arguments of a write that supports check-and-set. */
+export interface Conditional {
+  /**
+   * Whether the stored record must have the `ModifyIndex` of the given one. The leader checks that.
+   */
+  readonly isConditional?: boolean;
+}
+
+/** Returns the variant of a method for `Conditional` arguments. */
+export const casVariant = (name: string): MethodVariant => ({
+  name: `${name}Cas`,
+  flag: "isConditional",
+});
 
 /**
  * The definition of a method that `Delegate` can call: its encoding, its traits, and its fallback
@@ -133,8 +161,10 @@ export interface ReplyCodec<R, A = unknown, W = unknown, WA = unknown> {
   fromWire?(wire: W, args: A): R;
 }
 
-export const wireNameOf = <A>(name: string, { wireName }: Encoding<A, unknown>, args: A): string =>
-  typeof wireName === "function" ? wireName(args) : (wireName ?? name);
+export function wireNameOf<A>(name: string, encoding: Encoding<A, unknown>, args: A): string {
+  const { wireName = name } = encoding;
+  return variantOf(encoding, args) ?? (typeof wireName === "function" ? wireName(args) : wireName);
+}
 
 export function decodeReply<A, R>({ reply }: Encoding<A, R>, from: MsgpackReader, args: A): R {
   const wire = reply.codec.read(from);

@@ -12,6 +12,7 @@ import {
 } from "../../model/index.ts";
 import {
   answer,
+  casVariant,
   convertedQueryArgs,
   listAnswer,
   method,
@@ -20,6 +21,7 @@ import {
   queryArgs,
   requestArgs,
   TEXT_REPLY,
+  type Conditional,
 } from "./method.ts";
 import {
   NO_SOURCE,
@@ -97,8 +99,9 @@ const RESULT = answer(
 
 export const PREPARED_QUERY = {
   /** Returns the query's ID. On create, the given ID must be empty. */
-  "PreparedQuery.Apply": method<PreparedQueryRequest, string>({
+  "PreparedQuery.Apply": method<PreparedQueryRequest & Conditional, string>({
     ...WRITE,
+    variant: casVariant("PreparedQuery.Apply"),
     timer: "prepared-query.apply",
     args: requestArgs(PreparedQueryRequest),
     reply: TEXT_REPLY,

@@ -37,12 +37,25 @@ function serverCodec(name: string, definition: Definition): ServerCodec {
   };
 }
 
+function variantCodecs([target, definition]: readonly [string, Definition]) {
+  const { variant, args } = definition;
+  if (variant === undefined) return [];
+  const fromWire = (wire: unknown) => ({
+    ...(args.fromWire(wire) as object),
+    [variant.flag]: true,
+  });
+  return [
+    [variant.name, serverCodec(target, { ...definition, args: { ...args, fromWire } })] as const,
+  ];
+}
+
 const SERVER_CODECS: ReadonlyMap<string, ServerCodec> = new Map([
   ...Object.entries({ ...METHODS, ...OPERATOR_ALIASES, ...CONFIG_ENTRY_ALIASES } as Readonly<
     Record<string, Definition>
   >)
     .filter(([, { wireName }]) => wireName === undefined)
     .map(([name, definition]) => [name, serverCodec(name, definition)] as const),
+  ...Object.entries(METHODS as Readonly<Record<string, Definition>>).flatMap(variantCodecs),
   ...Object.entries(DERIVED_METHODS).map(
     ([name, codec]) => [name, { ...codec, kind: "query" }] as const,
   ),

@@ -26,6 +26,8 @@ export interface Transaction {
   readonly Datacenter: string;
   readonly Token?: string;
   readonly Ops: readonly TxnOp[];
+  /** Whether a key has `ExpiresAt`, which Consul would drop without an error. */
+  readonly hasExpiry?: boolean;
 }
 
 /**
@@ -45,6 +47,7 @@ export const TXN = {
   "Txn.Apply": method<Transaction, TxnResponse>({
     ...WRITE,
     timer: "txn.apply",
+    variant: { name: "Txn.ApplyExpiring", flag: "hasExpiry" },
     args: {
       ...requestArgs(TxnRequest),
       fromWire: (wire: TxnRequest) => ({ ...wire, Ops: localOps(wire.Ops) }),

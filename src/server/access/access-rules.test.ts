@@ -554,7 +554,7 @@ test("a recording contains the smallest policy for each method", { tags: "ci" },
     Coordinate.Update: node "n1" write
     Coordinate.ListNodes: node_prefix "" read
     Coordinate.Node: node "n1" read
-    Internal.RecentChanges: acl = "read"; mesh = "read"; key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read
+    Internal.RecentChanges: acl = "read"; mesh = "read"; key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read; query_prefix "" read
     Internal.PurgeHistory: acl = "write"
     Internal.PurgeOwnHistory: acl = "write"
     Internal.Usage: service "web" read

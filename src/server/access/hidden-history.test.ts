@@ -328,7 +328,11 @@ async function startServer(seed: number, policy: Policy, oracle: Oracle) {
       for (let before = ""; pages.length === 0 || before !== "";) {
         const page = await get(`history?${parameters}&before=${before}`, token);
         before = page.status === 200 ? (JSON.parse(page.body) as { Next: string }).Next : "";
-        pages.push(page);
+        // The one exception: the number of hidden keys in a request that the token sees a part of.
+        pages.push({
+          ...page,
+          body: page.body.replace(/\{"Index":\d+,"Reason":"permission"[^}]*\}/, ""),
+        });
       }
       return pages;
     },

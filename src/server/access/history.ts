@@ -1,11 +1,13 @@
 /**
  * Access to the history. A change needs today's read permission for its record, and its previous
- * value the write permission, except that `acl:read` is enough for ACL objects.
+ * value the write permission, except that `acl:read` is enough for ACL objects. That permission
+ * must come from a policy that is older than the change.
  */
 import { requireAccess, type ResolvedToken } from "../../acl/index.ts";
+import { getOrCreate } from "../../collections/index.ts";
 import type { ChangeKind, HistoryFilter, HistoryPage } from "../../model/index.ts";
 import type { Answer } from "../../rpc/index.ts";
-import { NAME_MAX_CHARS, type RecordedChange } from "../state/index.ts";
+import { NAME_MAX_CHARS, type AclView, type RecordedChange } from "../state/index.ts";
 import { withFilterNote, type ReplyFilter } from "./access-rule.ts";
 import { canReadEntry } from "./config-entry.ts";
 
@@ -18,7 +20,8 @@ export function historyFilterOf(
   { Author }: HistoryFilter,
 ): ReplyFilter<Answer<HistoryPage>> | undefined {
   if (Author !== "") requireAccess(caller, "acl", "", "read");
-  return canReadAll(caller) ? undefined : (reply) => withFilterNote(caller, reply);
+  const readsQueries = caller.authorizer.allowsAll("query", "read");
+  return canReadAll(caller) && readsQueries ? undefined : (reply) => withFilterNote(caller, reply);
 }
 
 function canReadAll({ authorizer }: ResolvedToken): boolean {
@@ -31,6 +34,37 @@ function canReadAll({ authorizer }: ResolvedToken): boolean {
     ),
   ];
   return !permissions.includes(false);
+}
+
+/**
+ * Returns whether the caller may read a value that was replaced at a Raft index, given that its
+ * permissions of today pass the test.
+ */
+export type PastAccess = (index: number, test: (caller: ResolvedToken) => boolean) => boolean;
+
+/**
+ * Returns the check that keeps a new or edited policy from revealing the past. Only the policies
+ * that are older than the replacement count, unless the caller has `acl:write`. The age of tokens,
+ * roles and identities does not matter, so that logins and rotated tokens keep their history.
+ */
+export function pastAccessOf(caller: ResolvedToken | undefined, acl: AclView): PastAccess {
+  if (caller === undefined) return () => true;
+  const { accessor, authorizer } = caller;
+  const indexes = authorizer.policies.map(({ id, text }) => {
+    if (text === undefined) return 0;
+    // A secondary datacenter can get a policy from the primary one before it has replicated it.
+    const local = acl.policy(id);
+    return local?.Rules === text ? local.ModifyIndex : Infinity;
+  });
+  const byPolicyCount = new Map([[indexes.length, caller]]);
+  return (index, test) => {
+    const older = authorizer.policies.filter((_, at) => (indexes[at] ?? Infinity) < index);
+    const limited = getOrCreate(byPolicyCount, older.length, () => ({
+      accessor,
+      authorizer: authorizer.withPolicies(older),
+    }));
+    return test(limited) || authorizer.allows("acl", "", "write");
+  };
 }
 
 /** Reports whether the caller may see at least some changes of this kind. */
@@ -46,7 +80,7 @@ export function canSeeAnyChange({ authorizer }: ResolvedToken, kind: ChangeKind)
  */
 const canReadRecordedName = (
   { authorizer }: ResolvedToken,
-  resource: "node" | "service" | "session",
+  resource: "node" | "service" | "session" | "query",
   name: string,
 ): boolean =>
   name.length >= NAME_MAX_CHARS
@@ -67,6 +101,7 @@ export function canSeeChange(
   const keyAccess = requiresKeyList ? "list" : "read";
   // A summary can stand for any record whose name has its prefix.
   if (count !== undefined) {
+    if (Kind === "query") return authorizer.allowsAll("query", "read");
     return Kind === "key" ? authorizer.allowsPrefix("key", Name, keyAccess) : canReadAll(caller);
   }
   switch (Kind) {
@@ -90,6 +125,8 @@ export function canSeeChange(
       return authorizer.allows("intention", Name, "read");
     case "acl":
       return authorizer.allows("acl", "", "read");
+    case "query":
+      return canReadRecordedName(caller, "query", Name);
     case "leader":
     case "snapshot":
       return true;

@@ -42,7 +42,7 @@ export {
   type FeedAccess,
 } from "./catalog.ts";
 export { canReadEntry, canWriteEntry } from "./config-entry.ts";
-export { canSeeAnyChange, canSeeChange } from "./history.ts";
+export { canSeeAnyChange, canSeeChange, pastAccessOf, type PastAccess } from "./history.ts";
 export { canReadIntention } from "./intention.ts";
 export { PendingOwners } from "./pending-owners.ts";
 export { hasName } from "./prepared-query.ts";

@@ -231,7 +231,7 @@ test.each<[method: Method, permissions: string]>([
   ["Internal.NodeDump", "node:*:read service:*:read"],
   [
     "Internal.RecentChanges",
-    "key:*:read session:*:read node:*:read service:*:read mesh:read acl:read",
+    "key:*:read session:*:read node:*:read service:*:read mesh:read acl:read query:*:read",
   ],
   ["Internal.ServiceDump", "node:*:read service:*:read"],
   ["KVS.ListKeys", "key:*:read"],

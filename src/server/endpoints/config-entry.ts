@@ -30,6 +30,7 @@ import { configEntryCommand, indexRow, type IndexView } from "../state/index.ts"
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
 import { caOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
+import { requireFreeIds, restorable } from "./intention-restore.ts";
 import { migrateIntentionsNow } from "./legacy-intention-migration.ts";
 import { FilterCache, readableFilter } from "./list-options.ts";
 
@@ -79,7 +80,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     }
 
     if (entry.Kind === "service-intentions") await migrateIntentionsNow(context);
-    const { configEntries } = context.store.view();
+    const { configEntries, intentions } = context.store.view();
     const known = configEntries.find(entry.Kind as ConfigEntryKind, entry.Name);
     if (isDeleted && known === undefined) return true;
     if (op === "delete-cas" && (known?.ModifyIndex ?? 0) !== entry.ModifyIndex) return false;
@@ -99,6 +100,7 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
       return true;
     }
 
+    if (next !== undefined) requireFreeIds(intentions, next);
     await requireValidChange(context, {
       kind: entry.Kind as ConfigEntryKind,
       name: entry.Name,
@@ -232,8 +234,8 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
 });
 
 export const configEntryHandlers: Handlers<"ConfigEntry"> & Handlers<"DiscoveryChain"> = {
-  "ConfigEntry.Apply": (context, { Op, Entry }) =>
-    write(context, Op, normalizeConfigEntry(writable(Entry))),
+  "ConfigEntry.Apply": (context, { Op, Entry, isRestore }) =>
+    write(context, Op, (isRestore ? restorable : normalizeConfigEntry)(writable(Entry))),
   "ConfigEntry.Delete": async (context, { Op, Entry }) => ({
     Deleted: await write(context, Op, writable(Entry)),
   }),

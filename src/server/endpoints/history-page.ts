@@ -15,14 +15,22 @@ import {
   HISTORY_PAGE_ROWS_MAX,
   jsonEncoder,
   oncePer,
+  PreparedQuery,
   type ConfigEntryKind,
   type HistoryFilter,
   type HistoryGap,
   type HistoryPage,
+  type OmittedKeys,
   type StateChange,
   type TSchema,
 } from "../../model/index.ts";
-import { canSeeAnyChange, canSeeChange, canWriteEntry } from "../access/index.ts";
+import {
+  canSeeAnyChange,
+  canSeeChange,
+  canWriteEntry,
+  pastAccessOf,
+  type PastAccess,
+} from "../access/index.ts";
 import {
   SUMMARIZED,
   type ChangeAuthor,
@@ -33,9 +41,12 @@ import {
   commonLengthOf,
   decodeEntryBytes,
   decodeRecordBytes,
+  expiryOf,
+  isOmission,
   type RecordedChange,
 } from "../state/index.ts";
 import type { HandlerContext } from "./handler.ts";
+import { Omissions } from "./history-omissions.ts";
 
 /**
  * The number of journal bytes after which a page ends, even if it is not full. The constants below
@@ -44,6 +55,7 @@ import type { HandlerContext } from "./handler.ts";
 const SCAN_BYTES_MAX = 16 * 1024 * 1024;
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 const GAPS_MAX = 1000;
+const OMITTED_MAX = 1000;
 /**
  * The largest number of keys that are listed for one request. More keys are shown by their common
  * prefix.
@@ -107,12 +119,15 @@ class PageReader {
   readonly #request: PageRequest;
   readonly #changes: StateChange[] = [];
   readonly #gaps: HistoryGap[] = [];
+  readonly #omitted: OmittedKeys[] = [];
+  readonly #hadAccess: PastAccess;
   #scannedBytes = 0;
   #pageBytes = 0;
   #stepCount = 0;
 
   constructor(request: PageRequest) {
     this.#request = request;
+    this.#hadAccess = pastAccessOf(request.caller, request.context.store.view().acl);
   }
 
   async read(): Promise<HistoryPage> {
@@ -159,6 +174,7 @@ class PageReader {
       Since,
       Gaps: this.#gaps,
       Changes: this.#changes,
+      Omitted: this.#omitted,
       Next,
     };
   }
@@ -174,15 +190,16 @@ class PageReader {
       }
       const index = Math.max(0, ...sources.map(indexOf));
       if (index === 0) return "";
-      if (!isFirst && (this.#scannedBytes >= SCAN_BYTES_MAX || this.#gaps.length >= GAPS_MAX)) {
-        return `${index}.0`;
-      }
+      const isLong = this.#gaps.length >= GAPS_MAX || this.#omitted.length >= OMITTED_MAX;
+      if (!isFirst && (isLong || this.#scannedBytes >= SCAN_BYTES_MAX)) return `${index}.0`;
+      const omissions = new Omissions(this.#request);
       const visible: (readonly [JournalEntry, RecordedChange])[] = [];
       for (const source of sources) {
         const entry = indexOf(source) === index ? this.#take(source) : undefined;
         if (entry?.index !== index || !this.#isSelected(entry)) continue;
         for (const change of entry.changes) {
           if (this.#isShown(change)) visible.push([entry, change]);
+          else if (entry.gap === "") omissions.add(change);
           if (++this.#stepCount % CHANGES_PER_STEP === 0) await pause();
         }
       }
@@ -197,6 +214,7 @@ class PageReader {
         }
         this.#add(...row, (row[1].Kind === "key" && count) || (row[1].count ?? 0));
       }
+      this.#omitted.push(...omissions.list(index, visible.length > 0));
     }
   }
 
@@ -272,7 +290,7 @@ class PageReader {
     const { Kind, Name } = change;
     if (filter.Kinds?.includes(Kind) === false || !Name.startsWith(filter.Prefix)) return false;
     if (filter.Service !== "" && !concernsService(change, filter.Service)) return false;
-    if (Kind === "key" && context.history.isExcluded(Name)) return false;
+    if (Kind === "key" && (isOmission(change) || context.history.isExcluded(Name))) return false;
     return !caller || canSeeChange(caller, change, context.acl?.requiresKeyList === true);
   }
 
@@ -282,12 +300,12 @@ class PageReader {
     Count: number,
   ): void {
     const { Kind, Action, Name, IsRecursive, details } = change;
-    const ID = Kind === "acl" ? details.ServiceID : "";
+    const ID = Kind === "acl" || Kind === "query" ? details.ServiceID : "";
     const hasLinks = Kind === "acl" && Action === "changed" && Name.startsWith("token/");
     const isVersioned =
       ID !== "" || Kind === "key" || Kind === "config-entry" || Kind === "intention";
     const hasValue = hasLinks || (isVersioned && Action !== "created");
-    const value = hasValue && this.#request.filter.HasValues ? this.#valueOf(change) : "";
+    const value = hasValue && this.#request.filter.HasValues ? this.#valueOf(Index, change) : "";
     const [Previous, Withheld] =
       typeof value === "string" ? ([null, value] as const) : ([value, ""] as const);
     const [Time, Author] = [timeOrNull(wallMs), this.#authorOf(author)];
@@ -300,6 +318,7 @@ class PageReader {
       ID,
       ...details,
       ServiceID: ID === "" ? details.ServiceID : "",
+      Before: Kind === "key" ? "" : details.Before,
       Count,
       IsRecursive,
       Author,
@@ -309,31 +328,22 @@ class PageReader {
     this.#pageBytes += Name.length + (Previous?.Value?.length ?? 0);
   }
 
-  #valueOf({
-    Kind,
-    Name,
-    previous,
-  }: RecordedChange): NonNullable<StateChange["Previous"]> | StateChange["Withheld"] {
+  #valueOf(
+    index: number,
+    change: RecordedChange,
+  ): NonNullable<StateChange["Previous"]> | StateChange["Withheld"] {
     const { context, caller } = this.#request;
+    const { Kind, Name, previous } = change;
     if (Kind === "key" && caller?.authorizer.allows("key", Name, "write") === false) {
       return "permission";
     }
     if (previous === undefined || !context.history.keepsValues) return "not-kept";
-    const { ModifyIndex: Index, Flags, Value } = previous;
-    // Copy the value, because a view would keep its whole segment in memory.
-    if (Kind === "key" || Value === null) {
-      return { Index, Flags, Value: Value && Uint8Array.from(Value) };
-    }
-    if (Kind === "acl") {
-      const schema = ACL_SCHEMAS[Name.slice(0, Name.indexOf("/"))] as TSchema;
-      const record = decodeRecordBytes(schema, Value);
-      return { Index, Flags, Value: Buffer.from(encoderOf(schema)(record)) };
-    }
-    const entry = decodeEntryBytes(Value);
-    if (entry === undefined) return "not-kept";
-    if (caller !== undefined && !canWriteEntry(caller, entry)) return "permission";
-    const json = encoderOf(ENTRY_JSON[entry.Kind as ConfigEntryKind])(entry);
-    return { Index, Flags, Value: Buffer.from(json) };
+    const version = decodeVersion(change, previous.Value);
+    if (version === undefined) return "not-kept";
+    if (caller !== undefined && !version.isReadableBy(caller)) return "permission";
+    if (!this.#hadAccess(index, version.isReadableBy)) return "newer-policy";
+    const { ModifyIndex: Index, Flags } = previous;
+    return { Index, Flags, Value: version.encode(), ExpiresAt: expiryOf(change) };
   }
 
   #authorOf(author: ChangeAuthor | undefined): StateChange["Author"] {
@@ -346,6 +356,48 @@ class PageReader {
     const IsCallerUnknown = author.isCallerUnknown === true;
     return { AccessorID, Description, Source: isHidden ? "" : node || address, IsCallerUnknown };
   }
+}
+
+/** The previous value of a record. */
+interface Version {
+  readonly isReadableBy: (caller: ResolvedToken) => boolean;
+  /** Returns the value as the API has it. */
+  encode(): Uint8Array | null;
+}
+
+function decodeVersion(
+  { Kind, Name }: RecordedChange,
+  bytes: Uint8Array | null,
+): Version | undefined {
+  if (Kind === "key") {
+    return {
+      isReadableBy: ({ authorizer }) => authorizer.allows("key", Name, "write"),
+      // Copy the value, because a view would keep its whole segment in memory.
+      encode: () => bytes && Uint8Array.from(bytes),
+    };
+  }
+  if (bytes === null) return undefined;
+  if (Kind === "acl") {
+    const schema = ACL_SCHEMAS[Name.slice(0, Name.indexOf("/"))] as TSchema;
+    return {
+      isReadableBy: ({ authorizer }) => authorizer.allows("acl", "", "read"),
+      encode: () => Buffer.from(encoderOf(schema)(decodeRecordBytes(schema, bytes))),
+    };
+  }
+  if (Kind === "query") {
+    const query = decodeRecordBytes(PreparedQuery, bytes) as PreparedQuery;
+    return {
+      isReadableBy: ({ authorizer }) => authorizer.allows("query", query.Name, "write"),
+      encode: () => Buffer.from(encoderOf(PreparedQuery)(query)),
+    };
+  }
+  const entry = decodeEntryBytes(bytes);
+  return (
+    entry && {
+      isReadableBy: (caller) => canWriteEntry(caller, entry),
+      encode: () => Buffer.from(encoderOf(ENTRY_JSON[entry.Kind as ConfigEntryKind])(entry)),
+    }
+  );
 }
 
 /** A page starts at an index, after this many of its visible changes. */

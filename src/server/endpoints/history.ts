@@ -8,8 +8,9 @@ import { oncePer, type DirEntry, type HistoryPage, type KeyVersion } from "../..
 import { timeAt } from "../../encoding/go/index.ts";
 import { SerialQueues } from "../../platform/index.ts";
 import type { Methods } from "../../rpc/index.ts";
+import { pastAccessOf } from "../access/index.ts";
 import { SUMMARIZED, type History } from "../history/index.ts";
-import { indexRow, type RecordedChange } from "../state/index.ts";
+import { expiryOf, indexRow, isOmission, type RecordedChange } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import type { Handler, HandlerContext } from "./handler.ts";
 import { CHANGES_PER_STEP, readPage, type Pause } from "./history-page.ts";
@@ -52,40 +53,51 @@ export const listVersions: Handler<"KVS.Versions"> = async (context, args, signa
     throw new RollcallError("request/not-found", text);
   }
   const { meta } = await waitForKey(context, args, signal);
+  const hadAccess = pastAccessOf(caller, store.view().acl);
+  const canRead = (index: number): boolean =>
+    hadAccess(index, ({ authorizer }) => authorizer.allows("key", args.Key, "write"));
   const Versions = await inTurn(context, caller, signal, (pause) =>
-    readVersions(history, args.Key, store.view().key(args.Key), store.lastIndex, pause),
+    readVersions(history, args.Key, store.view().key(args.Key), store.lastIndex, {
+      pause,
+      canRead,
+    }),
   );
   return { value: { Versions }, meta };
 };
 
 /**
  * Reads the versions of a key from the history. A change records the time of a write, but the value
- * that was written is in the next change or in the current entry.
+ * that was written is in the next change or in the current entry. The list ends before a value that
+ * `canRead` refuses, given the index of its replacement.
  */
 async function readVersions(
   history: History,
   name: string,
   current: DirEntry | undefined,
   throughIndex: number,
-  pause: Pause,
+  { pause, canRead }: Readonly<{ pause: Pause; canRead: (index: number) => boolean }>,
 ): Promise<readonly KeyVersion[]> {
   const { maxVersions } = history.options;
   const versions = new Map<number, KeyVersion>();
-  const add = (Index: number, wallMs: number, of: RecordedChange["previous"]): void => {
+  const add = (Index: number, wallMs: number, of: typeof value): void => {
     const Time = wallMs === 0 ? null : timeAt(wallMs);
     const Value = of?.Value ? Uint8Array.from(of.Value) : null;
-    versions.set(Index, { Index, Time, IsDeleted: !of, Flags: of?.Flags ?? 0n, Value });
+    const { Flags = 0n, ExpiresAt = 0 } = of ?? {};
+    const rest = { Flags, Value, ExpiresAt, HasWithheldEarlier: false };
+    versions.set(Index, { Index, Time, IsDeleted: !of, ...rest });
   };
-  let value: RecordedChange["previous"] = current;
+  let value: (RecordedChange["previous"] & Pick<DirEntry, "ExpiresAt">) | undefined = current;
   const journal = history.journals.find(({ kinds }) => kinds.includes("key"));
   const range = { afterIndex: 0, throughIndex: history.isExcluded(name) ? 0 : throughIndex, name };
   let changeCount = 0;
   for await (const { entries } of journal?.read(range) ?? []) {
     for (const { index, wallMs, gap, changes } of entries) {
       if (gap === SUMMARIZED) continue;
-      for (const { Kind, Action, Name, previous } of changes) {
+      for (const change of changes) {
+        const { Kind, Action, Name, previous } = change;
         if (++changeCount % CHANGES_PER_STEP === 0) await pause();
-        if (Kind !== "key" || Name !== name || versions.size >= maxVersions) continue;
+        if (Kind !== "key" || Name !== name || versions.size >= maxVersions || isOmission(change))
+          continue;
         // A lock raises the index of a value. So does a write in a gap, whose time is unknown.
         const isOwn =
           Action !== "deleted" &&
@@ -93,7 +105,11 @@ async function readVersions(
           (value.ModifyIndex === index || (value.ModifyIndex > index && value.LockIndex > 0));
         if (value !== undefined) add(isOwn ? index : value.ModifyIndex, isOwn ? wallMs : 0, value);
         if (Action === "deleted") add(index, wallMs, undefined);
-        value = previous;
+        if (previous !== undefined && !canRead(index)) {
+          const shown = [...versions.values()].slice(0, maxVersions);
+          return shown.map((one) => ({ ...one, HasWithheldEarlier: one === shown.at(-1) }));
+        }
+        value = previous && { ...previous, ExpiresAt: expiryOf(change) };
       }
     }
     if (versions.size >= maxVersions) break;

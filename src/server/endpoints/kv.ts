@@ -94,11 +94,8 @@ export const kvHandlers: Handlers<"KVS"> = {
   },
   "KVS.ApplyExpiring": async (context, { Op, DirEnt: given, TtlMs, Token: token }) => {
     checkWrite(context, Op, given);
-    if (TtlMs <= 0 || (Op !== "set" && Op !== "cas")) throw refused("Invalid ttl");
-    const other = context.gates.blockerOf("key TTL");
-    if (other !== undefined) {
-      throw refused(`Keys cannot have a TTL while server ${other} runs Consul`);
-    }
+    const fault = expiryFault(context, Op, TtlMs);
+    if (fault !== undefined) throw refused(fault);
     const DirEnt = { ...given, ExpiresAt: context.platform.clock.wallMs() + TtlMs };
     const body = { Datacenter: context.datacenter, Op, DirEnt };
     return applyKvs(context, body, token);
@@ -174,6 +171,17 @@ const LOCK_INDEX_MAX = 2 ** 48;
 export function entryFault({ Key, LockIndex }: DirEntry): string | undefined {
   if (Key.length > LIMITS.name_length.value) throw nameTooLong("Key");
   return LockIndex > LOCK_INDEX_MAX ? `Invalid LockIndex ${LockIndex}` : undefined;
+}
+
+/** Returns why a write cannot give its key this TTL or expiry time; undefined if it can. */
+export function expiryFault(
+  { gates }: EndpointContext,
+  verb: string,
+  ms: number,
+): string | undefined {
+  if (ms <= 0 || (verb !== "set" && verb !== "cas")) return "Invalid ttl";
+  const other = gates.blockerOf("key TTL");
+  return other && `Keys cannot have a TTL while server ${other} runs Consul`;
 }
 
 /**

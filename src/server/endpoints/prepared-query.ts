@@ -11,6 +11,7 @@ import {
   foldCase,
   requireLocalScope,
   validateMetadata,
+  validateUuid,
   validateUuidPrefix,
   type CheckServiceNode,
   type HealthCheck,
@@ -36,6 +37,7 @@ import {
 } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
+import { requireIndex } from "./check-and-set.ts";
 import { connectInstances } from "./gateway-services.ts";
 import { APPLY_FAILED, metaOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 import { joinInstances } from "./instance-join.ts";
@@ -71,6 +73,7 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
       if (caller !== undefined && known !== undefined && known !== authorized && hasName(known)) {
         requireAccessToStored(caller, "query", known.Name, "write");
       }
+      if (args.isConditional) requireIndex("query", known, args.Query);
       return write(context, args);
     });
   },
@@ -119,12 +122,14 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
  */
 async function write(
   context: EndpointContext,
-  { Op, Query: given }: Methods["PreparedQuery.Apply"]["args"],
+  { Op, Query: given, isConditional }: Methods["PreparedQuery.Apply"]["args"],
 ): Promise<string> {
   if (Op === "create" && given.ID !== "") {
     throw refused("ID must be empty when creating a new prepared query");
   }
-  if (Op !== "create") requireExisting(context, given.ID);
+  const isRestore = Op === "update" && isConditional === true && given.ModifyIndex === 0;
+  if (isRestore) requireRestorable(context, given);
+  else if (Op !== "create") requireExisting(context, given.ID);
   if (Op !== "delete") {
     const fault = faultOf(given);
     if (fault !== undefined) throw refused(`Invalid prepared query: ${fault}`);
@@ -155,6 +160,21 @@ function checkLikeStore({ store }: EndpointContext, query: PreparedQuery): void 
   } catch (error) {
     if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
     throw refused(APPLY_FAILED + error.message);
+  }
+}
+
+/**
+ * Checks a deleted query that returns under its ID. Lookups prefer an ID to a name, so an ID that
+ * is another query's name would take over its callers. A query without a name needs no permission.
+ */
+function requireRestorable({ store }: EndpointContext, query: PreparedQuery): void {
+  const id = foldCase(query.ID);
+  const isTaken = store
+    .view()
+    .preparedQueries()
+    .some(({ Name }) => foldCase(Name) === id);
+  if (!hasName(query) || query.ID !== id || validateUuid(id) !== undefined || isTaken) {
+    throw refused("Invalid restore: the query needs a name, and an unused UUID in lower case");
   }
 }
 

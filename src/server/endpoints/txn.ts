@@ -38,7 +38,7 @@ import {
 } from "./catalog.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
-import { entryFault, replicatedKeyFault } from "./kv.ts";
+import { entryFault, expiryFault, replicatedKeyFault } from "./kv.ts";
 import { longReadsOf } from "./long-reads.ts";
 
 /**
@@ -275,7 +275,12 @@ function kvFault(
   { Verb, DirEnt }: NonNullable<TxnOp["KV"]>,
 ): string | undefined {
   if (DirEnt.Key === "" && Verb !== "delete-tree") return "Must provide key";
-  return entryFault(DirEnt) ?? replicatedKeyFault(context, Verb, DirEnt.Key);
+  const { Key, ExpiresAt } = DirEnt;
+  return (
+    entryFault(DirEnt) ??
+    (ExpiresAt === undefined ? undefined : expiryFault(context, Verb, ExpiresAt)) ??
+    replicatedKeyFault(context, Verb, Key)
+  );
 }
 
 /**

@@ -44,7 +44,7 @@ const MIB = 1024 * 1024;
 const JOURNALS: readonly (readonly [name: string, maxBytes: number, readonly ChangeKind[]])[] = [
   ["keys", 128 * MIB, ["key", "session"]],
   ["catalog", 96 * MIB, ["node", "service", "check"]],
-  ["configuration", 32 * MIB, ["config-entry", "intention", "acl", "leader", "snapshot"]],
+  ["configuration", 32 * MIB, ["config-entry", "intention", "acl", "query", "leader", "snapshot"]],
 ];
 const FLUSH_DELAY_MS = 1000;
 /**
@@ -219,7 +219,7 @@ export class History implements PreparingObserver, AsyncDisposable {
     const described = yield* describeChanges(tables, index, changes, {
       wallMs: stamp?.wallMs ?? platform.clock.wallMs(),
       keepsValues: this.keepsValues,
-      isExcluded: (key) => this.isExcluded(key),
+      excludePrefixes: this.options.excludePrefixes,
     });
     if (described.length === 0) return [];
 

@@ -2,8 +2,10 @@
  * Describes the changes of a command for the history: only those that matter to an operator, and
  * each record once.
  */
-import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
+import { filterInSteps, forEachInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
 import {
+  LEFTOVER_KEY,
+  REDACTED_SECRET,
   sameBytes,
   sameRecord,
   SHOWN_OUTPUT_MAX_CHARS,
@@ -12,6 +14,8 @@ import {
   type HealthCheck,
   type Node,
   type OpaqueRecord,
+  msgpackCodec,
+  PreparedQuery,
   type ServiceIntentions,
   type Session,
 } from "../../model/index.ts";
@@ -43,21 +47,33 @@ export interface RecordedChange {
   /** The value of a config entry or an ACL object is its record in msgpack. */
   readonly previous: Pick<DirEntry, "ModifyIndex" | "LockIndex" | "Flags" | "Value"> | undefined;
   /**
-   * Further facts about the change. For a policy, role or binding rule, `ServiceID` has its ID.
+   * Further facts about the change. For a policy, role, binding rule or prepared query, `ServiceID`
+   * has its ID. For a key, `Before` has the expiry time of the previous value; see `expiryOf`.
    */
   readonly details: Details;
   /**
-   * The number of changes that this one summarizes, if it is a summary. `Name` is then their common
-   * prefix.
+   * The number of changes that this one stands for, if it is a summary or an omission. `Name` is
+   * then their common prefix.
    */
   readonly count?: number;
 }
+
+/** Returns when the previous value of a key expires, in milliseconds since 1970; 0 if never. */
+export const expiryOf = ({ Kind, details }: RecordedChange): number =>
+  Kind === "key" ? Number(details.Before) : 0;
+
+/**
+ * Returns whether a change counts the keys under an excluded prefix. Its `details.Status` is then
+ * their action.
+ */
+export const isOmission = ({ Action }: RecordedChange): boolean => Action === OMITTED;
+const OMITTED = "omitted";
 
 interface Selection {
   /** The time of the command. */
   readonly wallMs: number;
   readonly keepsValues: boolean;
-  isExcluded(key: string): boolean;
+  readonly excludePrefixes: readonly string[];
 }
 
 /** A record before and after the command. At least one exists. */
@@ -70,8 +86,8 @@ type Versions<R> = Readonly<Record<"before" | "after", R | undefined>>;
 export const NAME_MAX_CHARS = 500;
 
 /**
- * The TTL up to which the changes of a key are not recorded. Millions of short-lived keys would
- * only displace the others.
+ * The TTL up to which the changes of a key are routine. Millions of short-lived keys would only
+ * displace the others.
  */
 const SHORT_TTL_MS = 3_600_000;
 
@@ -100,15 +116,16 @@ export function* describeChanges(
   selection: Selection,
 ): Steps<readonly RecordedChange[]> {
   const found: RecordedChange[] = [];
+  const keys = new KeyChanges(selection);
   const described = yield* filterInSteps(changes, ({ table }) => isDescribed(tables, table));
   yield* forEachInSteps(yield* merged(described), (change) => {
     const { table, previous: before, next: after } = change;
     // A transaction can create a record and delete it again.
     if (before === undefined && after === undefined) return;
     if (table !== tables.kv) found.push(...describeRecord(tables, index, change, selection));
-    else if (!selection.isExcluded(change.key)) describeKey(change, selection, found);
+    else keys.add(change);
   });
-  return found;
+  return found.length === 0 ? keys.list() : found.concat(keys.list());
 }
 
 /**
@@ -138,37 +155,77 @@ function* merged(changes: readonly RecordChange[]): Steps<readonly RecordChange[
   return all;
 }
 
-function describeKey(
-  change: RecordChange,
-  { keepsValues, wallMs }: Selection,
-  into: RecordedChange[],
-): void {
-  const before = change.previous as DirEntry | undefined;
-  const after = change.next as DirEntry | undefined;
-  const isLasting = (entry: DirEntry | undefined): boolean =>
-    entry !== undefined && (entry.ExpiresAt ?? Infinity) - wallMs > SHORT_TTL_MS;
-  if (!isLasting(before) && !isLasting(after)) return;
-  if (before && after && isLasting(before) === isLasting(after) && hasSameValue(before, after)) {
-    return;
+/**
+ * Collects the changes of keys that one command makes. The history has either all of them, so that
+ * an undo is complete or knows what it lacks, or none, if all are routine. Routine changes are
+ * those of short-lived keys, renewals of a TTL, and the writes and single deletions of excluded
+ * keys, of which Vault makes thousands per second.
+ */
+class KeyChanges {
+  readonly #selection: Selection;
+  readonly #rows: RecordedChange[] = [];
+  /** The numbers of changed and of deleted keys, by their excluded prefix. */
+  #excluded: Map<string, { count: number; deletedCount: number }> | undefined;
+  #isRoutine = true;
+
+  constructor(selection: Selection) {
+    this.#selection = selection;
   }
-  into.push({
-    Kind: "key",
-    Action: actionOf({ before, after }),
-    Name: change.key,
-    IsRecursive: change.isRecursive === true,
-    previous: keepsValues && isLasting(before) ? before : undefined,
-    details: NO_DETAILS,
-  });
+
+  add(change: RecordChange): void {
+    const { key, isRecursive = false } = change;
+    const { keepsValues, excludePrefixes, wallMs } = this.#selection;
+    const before = change.previous as DirEntry | undefined;
+    const after = change.next as DirEntry | undefined;
+    // A million keys can expire at once, and an undo has no use for them.
+    if (after === undefined && (before?.ExpiresAt ?? Infinity) <= wallMs) return;
+    const isSame = before !== undefined && after !== undefined && hasSameValue(before, after);
+    // After an upgrade, a server can replay leftover keys from its log, even if they were deleted.
+    if ((isSame && before.ExpiresAt === after.ExpiresAt) || LEFTOVER_KEY.test(key)) return;
+    if (isRecursive) this.#isRoutine = false;
+
+    const prefix = excludePrefixes.find((one) => key.startsWith(one));
+    if (prefix !== undefined) return this.#exclude(prefix, after === undefined);
+
+    const [wasLasting, isLasting] = [this.#isLasting(before), this.#isLasting(after)];
+    const isRenewal = isSame && before.ExpiresAt !== undefined && after.ExpiresAt !== undefined;
+    if (isRenewal ? wasLasting !== isLasting : wasLasting || isLasting) this.#isRoutine = false;
+    const expiry = keepsValues ? before?.ExpiresAt : undefined;
+    this.#rows.push({
+      Kind: "key",
+      Action: actionOf({ before, after }),
+      Name: key,
+      IsRecursive: isRecursive,
+      previous: keepsValues ? before : undefined,
+      details: expiry === undefined ? NO_DETAILS : { ...NO_DETAILS, Before: String(expiry) },
+    });
+  }
+
+  list(): readonly RecordedChange[] {
+    if (this.#isRoutine) return [];
+    for (const [prefix, { count, deletedCount }] of this.#excluded ?? []) {
+      const Status = deletedCount > 0 ? "deleted" : "changed";
+      this.#rows.push({ ...eventOf("key", OMITTED, "", { Status }), Name: prefix, count });
+    }
+    return this.#rows;
+  }
+
+  #exclude(prefix: string, isDeleted: boolean): void {
+    this.#excluded ??= new Map();
+    const counts = getOrCreate(this.#excluded, prefix, () => ({ count: 0, deletedCount: 0 }));
+    counts.count += 1;
+    if (isDeleted && ++counts.deletedCount > 1) this.#isRoutine = false;
+  }
+
+  #isLasting(entry: DirEntry | undefined): boolean {
+    const { wallMs } = this.#selection;
+    return entry !== undefined && (entry.ExpiresAt ?? Infinity) - wallMs > SHORT_TTL_MS;
+  }
 }
 
-/**
- * Returns whether two versions of a key have the same value and flags, and both or neither expire.
- * A change of the lock does not count.
- */
+/** Returns whether two versions of a key have the same value and flags. */
 const hasSameValue = (before: DirEntry, after: DirEntry): boolean =>
-  before.Flags === after.Flags &&
-  (before.ExpiresAt === undefined) === (after.ExpiresAt === undefined) &&
-  sameBytes(before.Value ?? NO_BYTES, after.Value ?? NO_BYTES);
+  before.Flags === after.Flags && sameBytes(before.Value ?? NO_BYTES, after.Value ?? NO_BYTES);
 const NO_BYTES = new Uint8Array();
 
 function describeRecord(
@@ -193,6 +250,8 @@ function describeRecord(
     }
     case tables.configEntries:
       return describeEntry(versions(), selection);
+    case tables.preparedQueries:
+      return describeQuery(versions(), selection);
     case tables.intentions:
       return describeLegacyIntention(versions());
     default:
@@ -345,6 +404,29 @@ function describeEntry(
   }
   const Output = compareSources(sourcesOf(before), sourcesOf(after));
   return [{ ...eventOf("intention", Action, "", { Service, Output }), Name: name, previous }];
+}
+
+const QUERY_CODEC = msgpackCodec(PreparedQuery);
+
+/**
+ * Describes the change of a prepared query, without its token. A query that has no name and is no
+ * template is left out: it ends with its session, and its ID is a secret.
+ */
+function describeQuery(
+  versions: Versions<PreparedQuery>,
+  { keepsValues }: Selection,
+): readonly RecordedChange[] {
+  const [before, after] = [versions.before, versions.after].map((query) =>
+    query?.Name === "" && query.Template.Type === "" ? undefined : query,
+  );
+  const query = after ?? before;
+  if (query === undefined) return [];
+  const change = eventOf("query", actionOf({ before, after }), query.Name, { ServiceID: query.ID });
+  if (!keepsValues || before === undefined) return [change];
+  const Value = QUERY_CODEC.encode({ ...before, Token: before.Token && REDACTED_SECRET });
+  return [
+    { ...change, previous: { ModifyIndex: before.ModifyIndex, LockIndex: 0, Flags: 0n, Value } },
+  ];
 }
 
 const settingsOf = (record: OpaqueRecord): OpaqueRecord => ({

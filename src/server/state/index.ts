@@ -20,6 +20,8 @@ export {
   nodeAt,
   tokenDescriptionOf,
   type RecordedChange,
+  expiryOf,
+  isOmission,
 } from "./describe-changes.ts";
 export { decodeEntryBytes, decodeRecordBytes, recordDecoder } from "./record-decoder.ts";
 export { commonLengthOf, escapeKeyPart, foldCase } from "./keys.ts";

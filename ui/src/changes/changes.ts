@@ -60,6 +60,7 @@ export const CHANGE_GROUPS = {
   catalog: ["Registrations", "service,node"],
   keys: ["Keys", "key"],
   config: ["Mesh", "config-entry,intention"],
+  queries: ["Queries", "query"],
   access: ["Access", "acl"],
   sessions: ["Sessions", "session"],
   servers: ["Servers", "leader,snapshot"],
@@ -300,6 +301,8 @@ function describe(change: StateChange, dc: string): Description {
         page,
       };
     }
+    case "query":
+      return { ...plain, group: "queries", text: `prepared query ${Action}` };
     case "acl":
       return { ...plain, group: "access", subject, text: `ACL ${type} ${Action}` };
     case "check":

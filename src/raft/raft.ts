@@ -59,6 +59,7 @@ import type { Condition } from "./condition.ts";
 import { EventLog } from "./event-log.ts";
 import type { DamageMark } from "./repair/damage-mark.ts";
 import { Repair } from "./repair/repair.ts";
+import { ReplayLimit } from "./replay-limit.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { readLastContact, type LastContact } from "./last-contact.ts";
 import {
@@ -171,6 +172,7 @@ class RaftServer<Result> implements Raft<Result> {
   readonly #batch: CallBatch;
   readonly #followerReads: FollowerReads;
   readonly #pendingRpcs = new Map<RpcId, PendingRpc>();
+  readonly #replayLimit: ReplayLimit;
   readonly #tracker: ConditionTracker;
   readonly #repair: Repair;
   readonly #votingPartner: VotingPartner;
@@ -222,6 +224,7 @@ class RaftServer<Result> implements Raft<Result> {
 
     this.#batch = new CallBatch(clock, (input) => this.#step(input));
     this.#followerReads = new FollowerReads(options, this, this.#applier);
+    this.#replayLimit = new ReplayLimit(options, this);
     this.#calls = new PendingCalls((at) => this.#applier.waitForResult(at));
 
     this.#receiver = new SnapshotReceiver({ ...options, gate: this.#gate });
@@ -532,6 +535,7 @@ class RaftServer<Result> implements Raft<Result> {
       case "done":
         return this.#calls.take(effect.call)?.done(effect.index);
       case "resuming":
+        this.#replayLimit.onResuming();
         return this.#eventLog.resuming();
       case "role":
         return this.#onRoleChange(effect);
@@ -660,6 +664,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#followerReads.reset();
     if (role !== "leader") this.#applier.rejectPending("leadershipLost");
     this.#tracker.onRole(role);
+    this.#replayLimit.onStatus({ role, term, leader });
     this.#eventLog.statusChanged({ role, term, leader });
     this.#notify({ kind: "status", role, term, leader });
   }
@@ -727,6 +732,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#timer?.[Symbol.dispose]();
     this.#outageTimer?.[Symbol.dispose]();
     this.#batch[Symbol.dispose]();
+    this.#replayLimit[Symbol.dispose]();
     this.#followerReads.reset();
     this.#snapshotter[Symbol.dispose]();
     this.#repair[Symbol.dispose]();

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
 import type { VoteResponse } from "./messages.ts";
-import { REPLAYED_ENTRIES_MAX } from "./resume.ts";
 import {
   commands,
   follower,
@@ -107,18 +106,6 @@ describe("a restarted server", () => {
     const response = { kind: "preVote", term: 2, granted: true, isFollower: true } as const;
     a.respond("c", a.take("c", "preVote"), response);
     expect(a.core.role).toBe("candidate");
-  });
-
-  test.each([
-    { count: REPLAYED_ENTRIES_MAX, asked: 2 },
-    { count: REPLAYED_ENTRIES_MAX + 1, asked: 0 },
-  ])("asks $asked voters with $count entries after its snapshot", ({ count, asked }) => {
-    const a = restarted({
-      entries: commands(2, Array<number>(count + 1).fill(2)),
-      snapshotIndex: 2,
-    });
-    expect(a.tick()).toHaveLength(asked);
-    expect(a.core.nextDueAt).toBe(ELECTION_AT);
   });
 });
 

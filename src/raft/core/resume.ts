@@ -9,6 +9,7 @@
  * proves that the lease of this term was the candidate's own, and has ended with its process.
  *
  * Without such a response, the server waits for its election timeout, like any other.
+ * ../replay-limit.ts keeps a long log from making the resumption slower than that wait.
  */
 import type { CoreState } from "./core-state.ts";
 import { campaign, canCampaign, requestVote } from "./election.ts";
@@ -19,11 +20,6 @@ import type { VoteResponse } from "./messages.ts";
  * yet which of them support pre-votes.
  */
 const ASK_INTERVAL_MS = 20;
-/**
- * The largest number of entries after the snapshot with which a server resumes. A leader answers no
- * write until it has applied them, and with many more, electing a follower would take less time.
- */
-export const REPLAYED_ENTRIES_MAX = 32_768;
 
 /** Sends one pre-vote to each voter that supports pre-votes, and was not asked yet. */
 export function askFollowers(core: CoreState): void {
@@ -54,9 +50,8 @@ export function resumeIfConfirmed(core: CoreState, response: VoteResponse): void
 
 /** Whether nothing has happened since the start that makes another server the better leader. */
 function mayResume(core: CoreState): boolean {
-  const { options, vote, lastContactAt, impairment, log } = core;
+  const { options, vote, lastContactAt, impairment } = core;
   const isUnchanged = vote === options.id && lastContactAt === undefined;
-  const replayed = log.lastIndex - log.snapshot.index;
   const isHealthy = impairment === undefined && canCampaign(core);
-  return isUnchanged && isHealthy && replayed <= REPLAYED_ENTRIES_MAX;
+  return isUnchanged && isHealthy;
 }

@@ -1,6 +1,8 @@
 // A supervisor restarts a crashed leader at once. All agents have the default timeouts, with which
 // an election after a crash takes more than five seconds.
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { pause } from "../../../src/platform/index.ts";
+import { Scheduler } from "../../../src/platform/scheduler.ts";
 import { startDefaultCluster } from "./default-cluster.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
 
@@ -83,6 +85,33 @@ test.each(SEEDS)(
     expect(clock.now() - startedAt).toBeLessThan(LIMIT_MS);
   },
 );
+
+test("a resumed leader hands over if its log is slow to apply", { tags: "ci" }, async () => {
+  await using cluster = await startCluster("slow replay");
+  const { clock, leader, agents, call } = cluster;
+  // In each process that starts after these writes, an entry takes 300 ms, as one with thousands of
+  // intentions does.
+  const fast = new Set<unknown>();
+  let isWriting = true;
+  const yieldTurn = Reflect.get(Scheduler.prototype, "yield");
+  using _slow = vi.spyOn(Scheduler.prototype, "yield").mockImplementation(function (
+    this: Scheduler,
+    ...args
+  ) {
+    if (isWriting) fast.add(this);
+    const isSlow = args[1] === "log" && !fast.has(this);
+    return isSlow ? pause(clock, 300, new AbortController().signal) : yieldTurn.apply(this, args);
+  });
+  for (let n = 0; n < 100; n += 1) await call(leader, `PUT /v1/kv/${n}`, "kept");
+  isWriting = false;
+
+  const followers = agents.filter((agent) => agent !== leader);
+  const startMs = await restart(cluster, leader);
+
+  expect(startMs + (await timeWrites(cluster, followers))).toBeLessThan(2 * LIMIT_MS);
+  expect(leader.isLeader).toBe(false);
+  expect((await call(leader, "GET /v1/kv/99?raw&consistent")).body).toBe("kept");
+});
 
 test("a leader resumes with one of its two followers", { tags: "extended" }, async () => {
   await using cluster = await startCluster("one follower");

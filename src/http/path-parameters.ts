@@ -41,6 +41,7 @@ const MEANINGS_BY_PATH: Readonly<Record<string, string>> = {
   "/v1/acl/policy/name/": "The policy's unique name.",
   "/v1/acl/role/name/": "The role's unique name.",
   "/v1/acl/templated-policy/": "The name of a built-in template, such as `builtin/service`.",
+  "/v1/agent/drain/": INSTANCE,
   "/v1/agent/health/service/id/": INSTANCE,
   "/v1/agent/service/": INSTANCE,
   "/v1/event/fire/": "The event name, such as `deploy`. Watches can filter on it.",

@@ -9,6 +9,8 @@ import { DRAIN_NOTICE_MS, DrainNotice, jsonDecoder, type NodeService } from "../
 import { pause, type Clock, type Logger } from "../../platform/index.ts";
 
 const EVENT_NAME = "rollcall:drain";
+/** What remains of the 512 bytes of a Serf event, after its name and its other fields. */
+const PAYLOAD_BYTES_MAX = 456;
 /** Beyond this number of notices, the oldest one is dropped. */
 const NOTICES_MAX = 1024;
 /**
@@ -60,7 +62,7 @@ export class DrainNotices implements Disposable {
    * Broadcasts the notice of a local instance.
    *
    * @throws {RollcallError} `request/rate-limited`, first for the service with the most notices, or
-   *   `request/refused` if the names are too long for a gossip message
+   *   `request/bad` if the names are too long for a gossip message
    */
   send({ ID, Service }: NodeService): void {
     if (!this.#sendLimit.take(SEND_RATE, { token: Service, source: ID })) {
@@ -69,7 +71,14 @@ export class DrainNotices implements Disposable {
 
     const { pool, nodeName } = this.#options;
     const notice = { Node: nodeName, ServiceID: ID, ServiceName: Service };
-    pool.fireEvent(EVENT_NAME, Buffer.from(JSON.stringify(notice)));
+    const payload = Buffer.from(JSON.stringify(notice));
+    if (payload.length > PAYLOAD_BYTES_MAX) {
+      throw new RollcallError(
+        "request/bad",
+        `Cannot announce the drain of ${ID}: its ID, its service name and the node name exceed ${PAYLOAD_BYTES_MAX} bytes as JSON`,
+      );
+    }
+    pool.fireEvent(EVENT_NAME, payload);
   }
 
   /** Resolves at the next notice, after `waitMs`, or when `signal` aborts. */

@@ -65,7 +65,8 @@ test("expands no aliases, which here would yield 10^30 values", () => {
 
 test("refuses nesting that overflows the stack", () => {
   const text = "[".repeat(5000) + "]".repeat(5000);
-  expect(findSyntaxFault(text, "YAML")?.message).toContain("call stack");
+  expect(findSyntaxFault(text, "YAML")?.message).toContain("use at most 100 levels");
+  expect(findSyntaxFault("[".repeat(100) + "]".repeat(100), "YAML")).toBeUndefined();
 });
 
 test("never throws for mangled texts, and reports a place inside of the text", () => {

@@ -13,6 +13,9 @@ import { joinUnindentedLines } from "./join-unindented-lines.ts";
 
 export type Syntax = "JSON" | "YAML";
 
+/** The YAML library is recursive, so several hundred levels overflow the stack. */
+const TOO_DEEP = "the text is nested too deeply; use at most 100 levels";
+
 /** A mistake in a text. */
 export interface SyntaxFault {
   /** The description, without a final period. It can quote any key, but no value. */
@@ -44,6 +47,7 @@ export function findSyntaxFault(text: string, syntax: Syntax): SyntaxFault | und
 
 /** Returns the message of the YAML library without the text that it quotes. */
 function withoutValue({ code, message }: YAMLError): string {
+  if (code === "RESOURCE_EXHAUSTION") return TOO_DEEP;
   if (code === "TAG_RESOLVE_FAILED") return "the tag is invalid";
   if (code === "BAD_DQ_ESCAPE") return "the string has an invalid escape sequence";
   return message.replace(/(?:(?<=\w): |(?<=YAML version) ).*/s, "");
@@ -62,8 +66,9 @@ function findYamlFault(text: string): Finding | undefined {
     if (error !== undefined) return { message: withoutValue(error), offset: error.pos[0] };
     return documents.map(findWrongName).find((finding) => finding !== undefined);
   } catch (error) {
-    // The library is recursive, so deep nesting overflows the stack.
-    return { message: `the parser failed: ${(error as Error).message}`, offset: undefined };
+    const isTooDeep = error instanceof RangeError;
+    const message = isTooDeep ? TOO_DEEP : `the parser failed: ${(error as Error).message}`;
+    return { message, offset: undefined };
   }
 }
 

@@ -60,7 +60,7 @@ export const agentDrainRoutes = [
       query: TOKEN_PARAMETERS,
       responses: {
         ...EMPTY_SUCCESS,
-        400: { description: "Missing service ID" },
+        400: { description: "The service ID is missing, or too long to announce" },
         404: { description: "Unknown service" },
         429: { description: "The agent is sending more than ten announcements a second" },
       },

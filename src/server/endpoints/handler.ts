@@ -261,8 +261,8 @@ export interface Leadership {
   transferTo(id: string | undefined): Promise<void>;
   /** Removes a server from the Raft configuration. */
   removePeer(id: string): Promise<void>;
-  /** Restarts the TTL of a session. Only the leader has the timers of sessions. */
-  renewSession(sessionId: string): void;
+  /** Restarts the TTL of a session, on the leader. Returns false if the TTL has run out. */
+  renewSession(sessionId: string): boolean;
   /** Deletes the history on all servers. Call it only on the leader. */
   purgeHistory(token: string): Promise<HistoryPurge>;
 }

@@ -52,9 +52,8 @@ export const sessionHandlers: Handlers<"Session"> = {
     const view = store.view();
     const session = view.session(SessionID);
     const Index = view.index(indexRow.sessions);
-    if (session === undefined) return { Sessions: [], Index };
-    leadership.renewSession(session.ID);
-    return { Sessions: [session], Index };
+    const isRenewed = session !== undefined && leadership.renewSession(session.ID);
+    return { Sessions: isRenewed ? [session] : [], Index };
   },
 };
 

@@ -152,7 +152,7 @@ export function endpointsUnderTest(
       serversIndex: () => 1,
       transferTo: () => Promise.resolve(),
       removePeer: () => Promise.resolve(),
-      renewSession: () => {},
+      renewSession: () => true,
       purgeHistory: async () => ({ Purged: (await history.purge(0)) ? ["s1"] : [], Missing: [] }),
     },
     datacenters: {

@@ -148,9 +148,9 @@ export class LeaderLoop implements AsyncDisposable {
     await this.#update();
   }
 
-  /** Restarts a session's TTL. */
-  renewSession(sessionId: string): void {
-    this.#leadership?.sessionTimers.renew(sessionId);
+  /** Restarts a session's TTL. Returns false if the session has expired, but still exists. */
+  renewSession(sessionId: string): boolean {
+    return this.#leadership?.sessionTimers.renew(sessionId) ?? true;
   }
 
   onApplied(

@@ -43,13 +43,13 @@ test("does not retry after the loss of leadership", async () => {
   expect(clock.timerCount).toBe(0);
 });
 
-test("a session renewed meanwhile gets its whole TTL", async () => {
+test("refuses to renew a session whose destruction may still be committed", async () => {
   const { clock, timers, destroyed, refuse } = await expired();
-  timers.renew("s");
+  expect(timers.renew("s")).toBe(false);
   refuse();
-  await clock.run(19_999);
-  expect(destroyed).toEqual(["s"]);
-  await clock.run(1);
+  await clock.run(1000);
+  expect(timers.renew("s")).toBe(false);
+  await clock.run(9000);
   expect(destroyed).toEqual(["s", "s"]);
   timers[Symbol.dispose]();
 });

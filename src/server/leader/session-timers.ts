@@ -28,17 +28,20 @@ export interface SessionTimersOptions {
 export class SessionTimers implements Disposable {
   readonly #options: SessionTimersOptions;
   readonly #timers = new Map<string, Disposable>();
+  /** The sessions whose TTL has run out. A proposed destruction may be committed at any time. */
+  readonly #expired = new Set<string>();
   #isClosed = false;
 
   constructor(options: SessionTimersOptions) {
     this.#options = options;
   }
 
-  /** Restarts the session's TTL, if it has one. */
-  renew(sessionId: string): void {
+  /** Restarts the session's TTL, if it has one. Returns false if the TTL has already run out. */
+  renew(sessionId: string): boolean {
+    if (this.#expired.has(sessionId)) return false;
     const ttl = this.#options.ttlOf(sessionId);
     const ttlNs = ttl === undefined ? undefined : parseDuration(ttl);
-    if (this.#isClosed || ttlNs === undefined || ttlNs <= 0) return;
+    if (this.#isClosed || ttlNs === undefined || ttlNs <= 0) return true;
     const { clock } = this.#options;
     const delayMs = (ttlNs / MILLISECOND) * TTL_MULTIPLIER;
     const latestMs = clock.now() + delayMs + LATE_MS;
@@ -46,11 +49,13 @@ export class SessionTimers implements Disposable {
       if (clock.now() > latestMs) this.renew(sessionId);
       else this.#expire(sessionId, 1);
     });
+    return true;
   }
 
   stop(sessionId: string): void {
     this.#timers.get(sessionId)?.[Symbol.dispose]();
     this.#timers.delete(sessionId);
+    this.#expired.delete(sessionId);
   }
 
   get size(): number {
@@ -64,21 +69,23 @@ export class SessionTimers implements Disposable {
   }
 
   #arm(sessionId: string, delayMs: number, fire: () => void): void {
-    this.stop(sessionId);
+    this.#timers.get(sessionId)?.[Symbol.dispose]();
     this.#timers.set(sessionId, this.#options.clock.after(delayMs, fire));
   }
 
   #expire(sessionId: string, attempt: number): void {
     const { destroy, logger } = this.#options;
     this.#timers.delete(sessionId);
+    this.#expired.add(sessionId);
     // The ID remains a secret until the session is destroyed, which can fail.
     const session = sessionId.slice(0, 8);
     logger.debug("Session TTL expired", { session });
     destroy(sessionId).catch((error: unknown) => {
-      // Another server is the leader now, or the session was renewed.
-      if (this.#isClosed || this.#timers.has(sessionId)) return;
+      // Another server is the leader now, or the session is gone.
+      if (this.#isClosed || !this.#expired.has(sessionId)) return;
       if (attempt >= DESTROY_ATTEMPTS) {
         logger.error("maximum destroy attempts reached for session", { session, error });
+        this.#expired.delete(sessionId);
         return;
       }
       const retryMs = FIRST_RETRY_MS * 2 ** (attempt - 1);

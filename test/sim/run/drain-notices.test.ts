@@ -4,6 +4,7 @@
  * @module-tag ci
  */
 import { expect, test } from "vitest";
+import { startTestAgent } from "../../../src/agent/testkit.ts";
 import { ask, startForward } from "../../../src/cli/forward/testkit.ts";
 import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
 import { httpClient } from "../harness/http-client.ts";
@@ -131,4 +132,17 @@ test("an instance that can leave the catalog sends no notice", async () => {
   wrapper.signal("SIGTERM");
   await cluster.waitFor(() => !wrapper.isRunning);
   expect(JSON.parse(await cluster.requestClient("GET", "agent/drains"))).toEqual([]);
+});
+
+test("names the instance whose ID is too long for a notice", async () => {
+  await using running = await startTestAgent("");
+  const announce = async (length: number) => {
+    const ID = "i".repeat(length);
+    await running.put("/v1/agent/service/register", { ID, Name: "web" });
+    return await running.platform.clock.until(running.request(`PUT /v1/agent/drain/${ID}`));
+  };
+  const responses = [];
+  for (let length = 390; length < 430; length += 1) responses.push(await announce(length));
+  expect([...new Set(responses.map(({ status }) => status))]).toEqual([200, 400]);
+  expect(responses.at(-1)?.body).toContain("Cannot announce the drain of iii");
 });

@@ -512,6 +512,13 @@ export const AGENTS: Rows = {
     reason: "An app whose health check depends on the cluster must survive an outage",
     noDetector: EVERYWHERE,
   },
+  "late-renewal": {
+    subject: "A session is renewed after it has expired, but before its destruction is committed",
+    consul: "The renewal succeeds, and the session is destroyed anyway",
+    rollcall: "The renewal returns 404",
+    reason: "A client must not trust a lock that it has lost",
+    noDetector: EVERYWHERE,
+  },
   "restarted-checks": {
     subject: "Checks after an agent restart",
     consul:

@@ -5,7 +5,8 @@
  */
 import { messageOf } from "../errors/index.ts";
 import type { Clock, Logger } from "../platform/index.ts";
-import type { Raft, RaftStatus } from "./api.ts";
+import type { Raft } from "./api.ts";
+import type { RaftStatus } from "./core/effects.ts";
 
 /** The time for the replay, in heartbeat timeouts. An election takes at least one timeout. */
 const REPLAY_TIMEOUTS = 0.1;

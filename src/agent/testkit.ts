@@ -17,6 +17,7 @@ import {
 import { noLogger, type Logger } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
 import type { Delegate } from "../rpc/index.ts";
+import { LocalLookups } from "../rpc/top/index.ts";
 import { endpointsUnderTest, query } from "../server/endpoints/testkit.ts";
 import type { ServerRules } from "../server/server-rules.ts";
 import { openRegistrationStore } from "./local/disk-registration-store.ts";
@@ -78,6 +79,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
     locality: null,
   };
   const { services, runners, antiEntropy, proxySettings, tokenWatch } = createRegistrations({
+ localLookups: new LocalLookups(),
     memory: testMemory(),
     platform,
     logger: noLogger,

@@ -37,7 +37,7 @@ test("prints the users of a service, and its verdict", async () => {
 app-12   checkout\\u{1b} (12345678)  API  now (watch)  30 of 30
 batch-1  -                          DNS  6 days ago   4 of 30
 
-Used: service "payments" was used in the last 30d.
+Used: service "payments" was looked up in the last 30d.
 ${FOOTER}
 `);
 });

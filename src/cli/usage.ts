@@ -73,6 +73,7 @@ const timesOf = (use: Pick<Use, "IsWatching" | "LastUse" | "DaysUsed">, report: 
 /** Formats the uses in a report on one record. */
 export function formatUseTable(report: UsageReport): string[] {
   const Kind = report.Verdicts?.[0]?.Kind;
+  const isOnlyLookups = Kind === "service" && report.Verdicts?.[0]?.Verdict === "used";
   const subject = (use: Use): string =>
     `${use.Kind} ${use.Name}${use.IsPrefix ? "*" : ""}`.trim() || "(other calls)";
   const token = ({ AccessorID, TokenDescription }: Use): string =>
@@ -80,7 +81,7 @@ export function formatUseTable(report: UsageReport): string[] {
   const columns: readonly (readonly [string, (use: Use) => string])[] = [
     ["Node", ({ Node }) => Node],
     ...(Kind === "token" ? [] : [["Token", token] as const]),
-    ...(Kind === "service" ? [] : [["Subject", subject] as const]),
+    ...(isOnlyLookups ? [] : [["Subject", subject] as const]),
     ["Via", ({ Via }) => Via],
   ];
   const rows = (report.Uses ?? []).map((use) => [
@@ -95,10 +96,11 @@ function formatUses(report: UsageReport, since: string): string[] {
   if (verdict === undefined) return footerOf(report);
   const { Kind, Name, Description, Verdict, Reason } = verdict;
   const name = `${Kind === "key" ? "key prefix" : Kind} ${JSON.stringify(Description || Name)}`;
+  const [used, use] = Kind === "service" ? ["looked up", "lookup"] : ["used", "use"];
   const sentence = {
-    used: `Used: ${name} was used in the last ${since}.`,
-    unused: `Unused: ${name} was not used in the last ${since}. Last use: ${lastUseOf(verdict, report)}.`,
-    unknown: `Unknown: ${name} has no recorded use in the last ${since}, but the records may be incomplete. ${Reason}`,
+    used: `Used: ${name} was ${used} in the last ${since}.`,
+    unused: `Unused: ${name} was not ${used} in the last ${since}. Last ${use}: ${lastUseOf(verdict, report)}.`,
+    unknown: `Unknown: ${name} has no recorded ${use} in the last ${since}, but may still be needed. ${Reason}`,
   }[Verdict];
   return [...formatUseTable(report), printable(sentence), ...footerOf(report)];
 }
@@ -218,7 +220,8 @@ export const usageService = usageCommand({
   endpoint: "GET /v1/usage/service/:name",
   help: `
   Lists the nodes and tokens that have looked up a service, and reports the
-  service as used, unused or unknown. Requires service:read.`,
+  service as used, unused or unknown. It is unknown if a listing may have
+  returned it, or if a stored record refers to it. Requires service:read.`,
   formats: { pretty: formatUses },
 });
 

@@ -62,7 +62,13 @@ export function preparedQuery(
 }
 
 export function nodeQuery(dns: DnsConfig, node: string, datacenter: string, peer = ""): NodeQuery {
-  return Object.freeze({ ...queryOptions(dns, datacenter), ...toPeer(peer), Node: node });
+  // Only the address of the node is used, so `rollcall usage` must not count its services.
+  return Object.freeze({
+    ...queryOptions(dns, datacenter),
+    ...toPeer(peer),
+    Node: node,
+    IsVisit: true,
+  });
 }
 
 export function allNodesQuery(dns: DnsConfig): NodeMetaQuery {

@@ -5,7 +5,7 @@
  * SERVFAIL and the error is logged.
  */
 import type { RuntimeConfig } from "../config/index.ts";
-import { messageOf } from "../errors/index.ts";
+import { messageOf, unreachable } from "../errors/index.ts";
 import { LimitLog } from "../limits/index.ts";
 import type { Clock, Instant, Logger, Meter, Random } from "../platform/index.ts";
 import type { Delegate } from "../rpc/index.ts";
@@ -26,6 +26,7 @@ import {
   type Echo,
 } from "./message-encode.ts";
 import { QueryCache } from "./query-cache.ts";
+import type { Lookup } from "./question.ts";
 import { logQuery } from "./query-log.ts";
 import { QUESTION_OFFSET, RECORD_TYPES } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
@@ -235,14 +236,38 @@ function describe({ parsed }: QueryPlan, incoming: IncomingQuery, bytes: Uint8Ar
   };
 }
 
+/** Declares for each kind of lookup what it uses, for `rollcall usage`. */
+function subjectOfLookup(lookup: Lookup): string {
+  switch (lookup.kind) {
+    case "service":
+    case "connect":
+    case "ingress":
+    case "virtual":
+      return lookup.peer ? "" : subjectOf("service", lookup.service);
+    case "query":
+      return `query ${lookup.query}`;
+    // A reverse lookup returns only the name for an address that the client already has.
+    case "reverse":
+    case "node":
+    case "address":
+    case "start-of-authority":
+    case "name-servers":
+    case "nxdomain":
+    case "empty-non-terminal":
+    case "zone-transfer":
+    case "out-of-zone":
+      return "";
+    default:
+      return unreachable(lookup);
+  }
+}
+
 function useOf({ parsed: { lookup } }: QueryPlan, incoming: IncomingQuery): UsingCall {
-  const query = lookup.kind === "query" ? `query ${lookup.query}` : "";
-  const isOfService = "service" in lookup && !lookup.peer;
   return {
     source: incoming.client,
     token: incoming.token || incoming.settings.config.tokens.dns,
     datacenter: "datacenter" in lookup ? lookup.datacenter : "",
-    subjects: [isOfService ? subjectOf("service", lookup.service) : query],
+    subjects: [subjectOfLookup(lookup)],
     isDns: true,
     isWaiting: false,
   };

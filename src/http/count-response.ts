@@ -2,12 +2,16 @@
  * Describes the responses of the HTTP API for `rollcall top`, and its requests for `rollcall
  * usage`.
  */
+import { unreachable } from "../errors/index.ts";
 import type { TxnOp } from "../model/index.ts";
 import {
+  LISTING,
+  listingOfNode,
   subjectOf,
   subjectOfKeys,
   subjectsOfOps,
   type CallRecorder,
+  type UsageSink,
   type UsingCall,
 } from "../rpc/top/index.ts";
 import type { Exchange } from "./connection/exchange.ts";
@@ -42,21 +46,42 @@ export const responseCounter =
     });
   };
 
-/** The routes whose parameter is a service that the request looks up. */
-const LOOKUPS = /^\/v1\/(?:health|catalog|watch)\//;
-
-function subjectOfRequest(
-  { prefix, parameter }: Route,
-  { pathParameter, query }: HttpRequest,
+function subjectOfServices(
+  returned: NonNullable<Route["returnsServices"]>,
+  { pathParameter, query, context, config }: HttpRequest,
 ): string {
-  if (parameter === "service") {
-    return LOOKUPS.test(prefix) && !query.get("peer") ? subjectOf("service", pathParameter) : "";
+  switch (returned) {
+    case "named":
+      return query.get("peer") ? "" : subjectOf("service", pathParameter);
+    case "all":
+      return query.get("peer") ? "" : LISTING;
+    case "of-node":
+      return query.get("peer") ? "" : listingOfNode(pathParameter);
+    case "of-query":
+      return pathParameter.endsWith("/execute")
+        ? `query ${pathParameter.slice(0, -"/execute".length)}`
+        : "";
+    case "local-named":
+      for (const { service } of context.agent.services().values()) {
+        if (service.Service === pathParameter) return subjectOf("service", pathParameter);
+      }
+      return "";
+    case "local-by-id":
+      return subjectOf("service", context.agent.services().get(pathParameter)?.service.Service);
+    case "local-all":
+      return listingOfNode(config.nodeName);
+    // The subjects of a transaction are in its body, so its handler adds them.
+    case "of-transaction":
+    case "configured":
+      return "";
+    default:
+      return unreachable(returned);
   }
-  if (parameter === "query") {
-    return pathParameter.endsWith("/execute")
-      ? `query ${pathParameter.slice(0, -"/execute".length)}`
-      : "";
-  }
+}
+
+function subjectOfRequest({ parameter, returnsServices }: Route, request: HttpRequest): string {
+  if (returnsServices !== undefined) return subjectOfServices(returnsServices, request);
+  const { pathParameter, query } = request;
   if (parameter === "prefix") return subjectOfKeys(pathParameter, "tree");
   if (parameter !== "key") return "";
   const isBrowsing = query.get("separator") || query.get("seperator") || query.get("search");
@@ -66,17 +91,27 @@ function subjectOfRequest(
   return subjectOfKeys(pathParameter, query.has("keys") || query.has("recurse") ? "tree" : "key");
 }
 
+const isLocal = ({ returnsServices }: Route): boolean =>
+  returnsServices?.startsWith("local-") === true;
+
+/**
+ * Returns the place where this agent records the requests of a route. A client agent records only
+ * those that it answers itself, because a server records the others.
+ */
+export const usageSinkOf = (route: Route, recorder: CallRecorder): UsageSink | undefined =>
+  recorder.usage ?? (isLocal(route) ? recorder.localLookups : undefined);
+
 export const useOfRequest = (route: Route, request: HttpRequest): UsingCall => ({
   source: request.peerHost,
   token: tokenOf(request),
-  datacenter: request.query.get("dc"),
+  datacenter: isLocal(route) ? "" : request.query.get("dc"),
   subjects: [subjectOfRequest(route, request)],
   isDns: false,
   isVisit: request.isVisit,
   isWaiting: route.prefix.startsWith("/v1/watch/") || Number(request.query.get("index")) > 0,
 });
 
-/** Adds the keys of a transaction to the use of its request, because they are in the body. */
+/** Adds the subjects of a transaction to the use of its request, because they are in the body. */
 export function noteKeysOfTransaction({ use }: HttpRequest, ops: readonly TxnOp[]): void {
   if (use !== undefined) use.subjects = subjectsOfOps(ops);
 }

@@ -32,7 +32,7 @@ import { withAudit } from "./audit.ts";
 import { BLOCKED_TEXT, isBlocked } from "./blocked-endpoints.ts";
 import { BrowserRequests, hasSecretToken } from "./browser-requests.ts";
 import type { Exchange } from "./connection/exchange.ts";
-import { responseCounter, useOfRequest } from "./count-response.ts";
+import { responseCounter, usageSinkOf, useOfRequest } from "./count-response.ts";
 import type { HttpContext, AuditLog } from "./local-agent.ts";
 import { requirePermission, withPermissionChecks } from "./permission.ts";
 import {
@@ -119,6 +119,7 @@ export class Dispatcher {
   async #run(route: Route, exchange: Exchange, target: Target): Promise<void> {
     const settings = settingsOf(this.#context.config());
     const { recorder, platform } = this.#context;
+    const usage = usageSinkOf(route, recorder);
     const startedAt = platform.clock.now();
     const parsed = parseQuery(target.rawQuery);
     const query = parsed ?? EMPTY_QUERY;
@@ -133,7 +134,7 @@ export class Dispatcher {
       response = this.#reject(refusal, logged, text || "Failed to decode query");
     } else {
       request = this.#createRequest(logged, settings, query);
-      recorder.usage?.start((request.use = useOfRequest(route, request)));
+      usage?.start((request.use = useOfRequest(route, request)));
       try {
         if (this.#context.memory.isHeapFull && !isVitalRequest(logged)) throw heapFull();
         request.reserveMemory(countHeadBytes(exchange));
@@ -144,7 +145,7 @@ export class Dispatcher {
       } catch (error) {
         if (error instanceof RollcallError && error.code === "request/aborted") {
           responseCounter(recorder, route, exchange, request)(error.status, 0);
-          if (request.use) recorder.usage?.end(request.use);
+          if (request.use) usage?.end(request.use);
           exchange.destroy();
           return;
         }
@@ -154,7 +155,7 @@ export class Dispatcher {
       }
     }
     const use = request?.use;
-    if (use && !response.stream) recorder.usage?.end(use, response.status === 403);
+    if (use && !response.stream) usage?.end(use, response.status === 403);
 
     // A streamed response is always counted, because it can last until a recording starts.
     const isCounted = recorder.isRecording || response.stream !== undefined;
@@ -172,7 +173,7 @@ export class Dispatcher {
     } catch (error) {
       await this.#handleWriteError(error, logged, options);
     }
-    if (use && response.stream) recorder.usage?.end(use);
+    if (use && response.stream) usage?.end(use);
 
     this.#reportLatency(logged, startedAt);
   }

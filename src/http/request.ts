@@ -57,7 +57,7 @@ export class HttpRequest {
   /** Whether this is a transaction that only reads, although its method is PUT. */
   isReadOnlyTransaction = false;
   /**
-   * What the request uses, for the record of usage. It is set only on a server that records usage.
+   * What the request uses, for the record of usage. It is set only if this agent records it.
    */
   use: UsingCall | undefined;
 

@@ -6,6 +6,7 @@
 import type { TSchema } from "../model/index.ts";
 import type { AclAccess, AclResource } from "../acl/index.ts";
 import type { Labels } from "../platform/index.ts";
+import type { ReturnedServices } from "../rpc/top/index.ts";
 import type { AuditedObject } from "./local-agent.ts";
 import type { HttpRequest } from "./request.ts";
 import type { HttpResponse } from "./response.ts";
@@ -137,6 +138,16 @@ interface RouteTraits<Body = Names> {
    * needs it.
    */
   readonly audit?: Audit<Body> | undefined;
+  /**
+   * The services that the route can return, for `rollcall usage`. The `local` kinds return the
+   * registrations of this agent: those with a name, the one with an ID, or all.
+   */
+  readonly returnsServices?:
+    | ReturnedServices
+    | "local-named"
+    | "local-by-id"
+    | "local-all"
+    | undefined;
 }
 
 export interface Route extends RouteTraits {
@@ -171,6 +182,7 @@ export function defineRoute<Body = Names>(
     priority,
     isVital,
     audit,
+    returnsServices,
     ...operations
   }: Readonly<Partial<Record<Method, Operation>>> & Pick<Operation, "scope"> & RouteTraits<Body>,
   otherMethods?: OtherMethods,
@@ -197,6 +209,7 @@ export function defineRoute<Body = Names>(
     otherMethods,
     priority,
     isVital,
+    returnsServices,
     // The handlers of this route decode the body that its audit gets.
     audit: audit as Audit | undefined,
   };

@@ -28,7 +28,10 @@ export class LocalAgent implements Disposable {
   /** Returns the checks of the instance. The list is empty if the token can't see them. */
   async readChecks(token: string): Promise<readonly HealthCheck[]> {
     const query = { filter: `ServiceID == "${this.#options.service.ID}"` };
-    const response = await this.#as(token).request("GET /v1/agent/checks", { query });
+    const response = await this.#as(token).request("GET /v1/agent/checks", {
+      query,
+      isVisit: true,
+    });
     return Object.values(parseResponse(response) ?? {});
   }
 
@@ -58,7 +61,10 @@ export class LocalAgent implements Disposable {
     token: string,
   ): Promise<{ isRegistered: boolean; conflict?: string }> {
     const { ID, Name, Address, Port } = this.#options.service;
-    const response = await this.#as(token).request("GET /v1/agent/service/:service", { path: ID });
+    const response = await this.#as(token).request("GET /v1/agent/service/:service", {
+      path: ID,
+      isVisit: true,
+    });
     if (response.status === 404) return { isRegistered: false };
 
     const other = parseResponse(response);

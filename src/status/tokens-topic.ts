@@ -17,13 +17,21 @@ export function judgeTokens({ reports }: Facts): Findings {
 
   // Each server reports the tokens of the calls that it has received.
   const reported = (reports.value.Servers ?? []).flatMap((report) => report.ExpiringTokens ?? []);
-  // The tokens that a secondary datacenter has replicated together share their index, and so their
-  // ID. The map keeps the last token of each index, so the worst one must be last.
+  const keyOf = (token: ExpiringToken): string =>
+    [token.CreateIndex, token.AccessorID, token.LifetimeSeconds].join();
+  // The map keeps the last report of each token, so the worst one must be last.
   const worstLast = reported.toSorted((a, b) => worstFirst(b, a));
-  const tokens = [...new Map(worstLast.map((token) => [token.CreateIndex, token])).values()];
+  const tokens = [...new Map(worstLast.map((token) => [keyOf(token), token])).values()];
+  // The tokens that a secondary datacenter has replicated together share their index, and so their
+  // problem, which names them all.
+  const problems = new Map<number, Problem>();
+  for (const token of tokens.toSorted(worstFirst)) {
+    const [worse, own] = [problems.get(token.CreateIndex), problemOf(token)];
+    problems.set(token.CreateIndex, worse ? { ...worse, Text: `${worse.Text}. ${own.Text}` } : own);
+  }
   return {
     Summary: summaryOf(tokens),
-    Problems: tokens.toSorted(worstFirst).map(problemOf),
+    Problems: [...problems.values()],
     isOmitted: tokens.length === 0,
     outcomeOf: (name) =>
       name === "" ? undefined : gone("The expiring token is no longer in use or was deleted"),

@@ -156,7 +156,11 @@ export class ExternalNode implements Disposable {
     await watchCatalog(
       { clock: platform.clock, logger, serverToken, signal },
       (options) =>
-        delegate.call("Health.NodeChecks", { ...options, Node: this.#node.Node }, { signal }),
+        delegate.call(
+          "Health.NodeChecks",
+          { ...options, Node: this.#node.Node, IsVisit: true },
+          { signal },
+        ),
       ({ HealthChecks }) => this.#updateChecks(HealthChecks),
     );
   }

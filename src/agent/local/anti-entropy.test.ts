@@ -11,6 +11,7 @@ import {
 import { noLogger, type Platform } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { Delegate } from "../../rpc/index.ts";
+import { LocalLookups } from "../../rpc/top/index.ts";
 import { unknownOutcome } from "../../rpc/call-failure.ts";
 import type { NodeInfo } from "../identity/node-info.ts";
 import { NameConflict } from "../pools/name-conflict.ts";
@@ -286,6 +287,7 @@ function underTest(
   agentToken = "",
 ): AntiEntropy {
   return new AntiEntropy({
+ localLookups: new LocalLookups(),
     platform,
     logger: noLogger,
     delegate,

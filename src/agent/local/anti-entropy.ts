@@ -17,6 +17,7 @@ import { messageOf, reasonOf, refused } from "../../errors/index.ts";
 import { sameRecord, type HealthCheck, type NodeService } from "../../model/index.ts";
 import { runInBatches, SerialQueue } from "../../platform/index.ts";
 import { DEFAULT_QUERY, isOutage, type Delegate } from "../../rpc/index.ts";
+import type { LocalLookups } from "../../rpc/top/index.ts";
 import type { DescribeToken } from "../identity/describe-token.ts";
 import type { NodeInfo } from "../identity/node-info.ts";
 import type { NameConflict } from "../pools/name-conflict.ts";
@@ -55,6 +56,7 @@ const LOGGED_REFUSALS_MAX = 20;
 
 export interface AntiEntropyOptions extends RegistrationContext {
   readonly delegate: Delegate;
+  readonly localLookups: LocalLookups;
   readonly memberCount: () => number;
   readonly describeToken: DescribeToken;
   /** Resolves the tokens of registrations; absent if access control is disabled. */
@@ -268,10 +270,18 @@ export class AntiEntropy implements Disposable {
     const Token = this.#options.config().tokens.agent;
     const query = { ...DEFAULT_QUERY, Consistency, Node: name, Token } as const;
     // Both reads are sent together, so that they wake the server only once.
-    const [services, checks] = await Promise.all([
-      delegate.call("Catalog.NodeServices", query),
-      delegate.call("Health.NodeChecks", query),
-    ]);
+    // They also report the local lookups for `rollcall usage`: a read that is not marked as a visit
+    // counts as a listing of this node's services.
+    const [services, checks] = await this.#options.localLookups.report((lookups) =>
+      Promise.all([
+        delegate.call("Catalog.NodeServices", {
+          ...query,
+          IsVisit: true,
+          Lookups: lookups.services,
+        }),
+        delegate.call("Health.NodeChecks", { ...query, IsVisit: !lookups.isListed }),
+      ]),
+    );
     const remoteNode = services.value.NodeServices;
     await nameConflict.findOwner(node(), remoteNode?.Node, checks.value.HealthChecks);
     // Another agent owns the node in the catalog. Stop here, because the comparison would mark that

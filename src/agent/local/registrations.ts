@@ -25,6 +25,7 @@ export interface RegistrationsOptions extends RegistrationContext {
   /** Writes to the catalog, with the token of each registration. */
   readonly tokenlessDelegate: Delegate;
   readonly describeToken: AntiEntropyOptions["describeToken"];
+  readonly localLookups: AntiEntropyOptions["localLookups"];
   readonly nameConflict: AntiEntropyOptions["nameConflict"];
 }
 

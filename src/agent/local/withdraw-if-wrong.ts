@@ -49,7 +49,12 @@ export async function findOutdated(
 ): Promise<ReadonlySet<string>> {
   const refused = [...ids].filter((id) => isStorageFull(state.refusedServices.get(id)));
   if (refused.length === 0) return new Set();
-  const query = { ...DEFAULT_QUERY, Node: node().name, Token: config().tokens.agent };
+  const query = {
+    ...DEFAULT_QUERY,
+    Node: node().name,
+    Token: config().tokens.agent,
+    IsVisit: true,
+  };
   const reply = await delegate.call("Catalog.NodeServices", query).catch((error: unknown) => {
     if (isOutage(error)) throw error;
   });

@@ -94,7 +94,8 @@ export function readServiceNames(
   Token: string,
   read: Dependencies["read"],
 ): readonly string[] | undefined {
-  const query = { ...DEFAULT_QUERY, Token, NodeMetaFilters: {} };
+  // The list is no use of a service, because a proxy looks up each service that it connects to.
+  const query = { ...DEFAULT_QUERY, Token, NodeMetaFilters: {}, IsVisit: true };
   const result = readRequiredQuery(options, "Catalog.ListServices", query, read);
   return result && Object.keys(result.Services ?? {});
 }

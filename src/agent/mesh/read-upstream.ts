@@ -266,7 +266,13 @@ export function readGateways(
   Token: string,
   read: Read,
 ): readonly CheckServiceNode[] | undefined {
-  const query = { ...DEFAULT_QUERY, Token, Datacenter, Filter: 'Service.Kind == "mesh-gateway"' };
+  const query = {
+    ...DEFAULT_QUERY,
+    Token,
+    Datacenter,
+    Filter: 'Service.Kind == "mesh-gateway"',
+    IsVisit: true,
+  };
   return readQuery(context, "Internal.ServiceDump", query, read)?.Nodes;
 }
 

@@ -50,7 +50,11 @@ export class OwnApi {
 
   async #send(target: string, signal: AbortSignal): Promise<FactResponse> {
     const { connect, token } = this.#options;
-    const headers = { host: "localhost", ...(token !== "" && { "x-consul-token": token }) };
+    const headers = {
+      host: "localhost",
+      "x-rollcall-visit": "true",
+      ...(token !== "" && { "x-consul-token": token }),
+    };
     // The response needs no size limit here, because the agent limits its own responses.
     const chunks: Uint8Array[] = [];
     const onData = (bytes: Uint8Array): void => void chunks.push(bytes);

@@ -60,7 +60,7 @@ function openStore(
 
 function connectRegistrations(
   { platform, logger, memory, tls, nodeId, config }: Base,
-  { pools }: Cluster,
+  { pools, recorder }: Cluster,
   { delegate, tokenlessDelegate, permissions, describeToken }: Calls,
   { state, store }: { readonly state: LocalState; readonly store: RegistrationStore },
 ): Registrations {
@@ -75,6 +75,7 @@ function connectRegistrations(
     tokenlessDelegate,
     permissions,
     describeToken,
+    localLookups: recorder.localLookups,
     node: () => toNodeInfo(config(), nodeId),
     memberCount: () => pools.lan.members().length,
     checkTls: () => tls.checkOptions(),

@@ -129,6 +129,7 @@ function statusRoute(verb: string, status: CheckStatus): Route {
 
 export const agentCheckRoutes = [
   defineRoute("/v1/agent/checks", TAG, {
+    returnsServices: "local-all",
     GET: {
       summary: "List this agent's checks",
       permission: "by-handler",

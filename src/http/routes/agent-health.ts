@@ -213,6 +213,7 @@ const healthResponses = (schema: TSchema, passing: string): Operation["responses
 
 export const agentHealthRoutes = [
   defineRoute("/v1/agent/health/service/id/:service", "Agent: health", {
+    returnsServices: "local-by-id",
     GET: {
       summary: "Get the health of a service instance on this agent",
       permission: "by-handler",
@@ -225,6 +226,7 @@ export const agentHealthRoutes = [
     },
   }),
   defineRoute("/v1/agent/health/service/name/:service", "Agent: health", {
+    returnsServices: "local-named",
     GET: {
       summary: "Get the health of all instances of a service on this agent",
       permission: ({ pathParameter }) => ({

@@ -243,6 +243,7 @@ const auditService: Audit<ServiceDefinition> = ({ body: { Name, ID, Connect } })
 
 export const agentServiceRoutes = [
   defineRoute("/v1/agent/services", TAG, {
+    returnsServices: "local-all",
     GET: {
       summary: "List this agent's services",
       permission: "by-handler",
@@ -297,6 +298,7 @@ export const agentServiceRoutes = [
     },
   }),
   defineRoute("/v1/agent/service/:service", TAG, {
+    returnsServices: "local-by-id",
     GET: {
       summary: "Get a service registered with this agent",
       permission: "by-handler",

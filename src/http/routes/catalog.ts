@@ -285,6 +285,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/services", TAG, {
+    returnsServices: "all",
     GET: {
       summary: "List all services and their tags",
       permission: "by-server",
@@ -296,6 +297,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/service/:service", TAG, {
+    returnsServices: "named",
     GET: {
       summary: "List a service's instances, including unhealthy ones",
       permission: "by-server",
@@ -307,6 +309,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/connect/:service", TAG, {
+    returnsServices: "named",
     GET: {
       summary: "List a service's mesh-capable instances",
       permission: "by-server",
@@ -318,6 +321,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/node/:node", TAG, {
+    returnsServices: "of-node",
     GET: {
       summary: "Get a node and its services, by node name or ID",
       permission: "by-server",
@@ -329,6 +333,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/node-services/:node", TAG, {
+    returnsServices: "of-node",
     GET: {
       summary: "Get a node and a list of its services, by node name or ID",
       permission: "by-server",
@@ -342,6 +347,7 @@ export const catalogRoutes = [
     },
   }),
   defineRoute("/v1/catalog/gateway-services/:gateway", TAG, {
+    returnsServices: "configured",
     GET: {
       summary: "List the services behind an ingress or terminating gateway",
       permission: "by-server",

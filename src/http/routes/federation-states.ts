@@ -49,6 +49,7 @@ const READ = { permission: "by-server", query: READ_PARAMETERS, responseHeaders:
 
 export const federationStateRoutes = [
   defineRoute("/v1/internal/federation-states", TAG, {
+    returnsServices: "configured",
     scope: "cluster",
     GET: {
       ...READ,
@@ -58,6 +59,7 @@ export const federationStateRoutes = [
     },
   }),
   defineRoute("/v1/internal/federation-states/mesh-gateways", TAG, {
+    returnsServices: "configured",
     scope: "cluster",
     GET: {
       ...READ,
@@ -67,6 +69,7 @@ export const federationStateRoutes = [
     },
   }),
   defineRoute("/v1/internal/federation-state/:datacenter", TAG, {
+    returnsServices: "configured",
     scope: "cluster",
     GET: {
       ...READ,

@@ -366,6 +366,7 @@ const SERVICE_RESPONSES = {
 
 export const healthRoutes = [
   defineRoute("/v1/health/node/:node", TAG, {
+    returnsServices: "of-node",
     GET: {
       summary: "List checks for a node and its services",
       permission: "by-server",
@@ -376,6 +377,7 @@ export const healthRoutes = [
     },
   }),
   defineRoute("/v1/health/checks/:service", TAG, {
+    returnsServices: "named",
     GET: {
       summary: "List checks for a service's instances",
       permission: "by-server",
@@ -386,6 +388,7 @@ export const healthRoutes = [
     },
   }),
   defineRoute("/v1/health/service/:service", TAG, {
+    returnsServices: "named",
     GET: {
       summary: "List a service's instances with their nodes and checks",
       permission: "by-server",
@@ -403,6 +406,7 @@ export const healthRoutes = [
     },
   }),
   defineRoute("/v1/health/connect/:service", TAG, {
+    returnsServices: "named",
     GET: {
       summary: "List a service's mesh-capable instances with their nodes and checks",
       permission: "by-server",
@@ -413,6 +417,7 @@ export const healthRoutes = [
     },
   }),
   defineRoute("/v1/health/ingress/:service", TAG, {
+    returnsServices: "named",
     GET: {
       summary: "List a service's ingress gateways with their nodes and checks",
       permission: "by-server",
@@ -423,6 +428,7 @@ export const healthRoutes = [
     },
   }),
   defineRoute("/v1/health/state/:state", TAG, {
+    returnsServices: "all",
     GET: {
       summary: "List checks by state: any, passing, warning or critical",
       permission: "by-server",

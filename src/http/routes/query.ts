@@ -144,6 +144,11 @@ async function execute(request: HttpRequest): Promise<HttpResponse> {
   };
   const { reply, cache } = await readCacheable(request, "PreparedQuery.Execute", args);
   const { value, meta } = reply;
+  // No server sees a query that the cache of a client agent answers.
+  const isLocal = value.Datacenter === config.datacenter && value.Nodes.length > 0;
+  if (request.wantsCached && isLocal && !request.isVisit && !config.server) {
+    request.context.recorder.localLookups.add(value.Service);
+  }
   const translated = translateAddresses(request, value.Datacenter, value, (found) => ({
     ...found,
     Nodes: found.Nodes.map(instanceWithWanAddress),
@@ -250,6 +255,7 @@ export const queryRoutes = [
     "/v1/query/:query",
     TAG,
     {
+      returnsServices: "of-query",
       scope: "namespace",
       audit: auditQuery,
       GET: {

@@ -218,6 +218,7 @@ function distinct(texts: readonly string[]): readonly string[] | null {
 }
 
 export const serviceSummaryRoute = defineRoute("/v1/internal/ui/services", "Web interface", {
+  returnsServices: "all",
   GET: {
     summary: "List all services with instance and check counts",
     permission: "by-server",
@@ -232,6 +233,7 @@ export const exportedSummaryRoute = defineRoute(
   "/v1/internal/ui/exported-services",
   "Web interface",
   {
+    returnsServices: "configured",
     GET: {
       summary: "List the names of the services exported to a peer",
       permission: "by-server",

@@ -187,6 +187,7 @@ const auditTransaction: Audit<ApiTxnOps> = ({ body }) =>
 
 export const txnRoutes = [
   defineRoute("/v1/txn", "Transactions", {
+    returnsServices: "of-transaction",
     scope: "namespace",
     audit: auditTransaction,
     PUT: {

@@ -102,6 +102,7 @@ const auditAgentChange: Audit<AgentChange> = ({ pathParameter: node, body }) => 
 
 export const uiRoutes = [
   defineRoute("/v1/internal/ui/summary", TAG, {
+    returnsServices: "all",
     GET: {
       summary: "Get the state of all services and nodes, and the failing checks",
       description:
@@ -130,6 +131,7 @@ export const uiRoutes = [
     },
   }),
   defineRoute("/v1/internal/ui/nodes", TAG, {
+    returnsServices: "all",
     GET: {
       summary: "List all nodes with their services and checks",
       permission: "by-server",
@@ -140,6 +142,7 @@ export const uiRoutes = [
     },
   }),
   defineRoute("/v1/internal/ui/node/:node", TAG, {
+    returnsServices: "of-node",
     GET: {
       summary: "Get a node with its services and checks",
       permission: "by-server",
@@ -174,6 +177,7 @@ export const uiRoutes = [
     },
   }),
   defineRoute("/v1/internal/ui/catalog-overview", TAG, {
+    returnsServices: "all",
     scope: "partition",
     GET: {
       summary: "Count the healthy and unhealthy nodes, service instances and checks",

@@ -246,6 +246,7 @@ const operation = (summary: string, query: Parameters, handle: Operation["handle
 
 export const watchRoutes = [
   defineRoute("/v1/watch/services", TAG, {
+    returnsServices: "all",
     GET: operation(
       "Watch the names and tags of all services",
       { ...COMMON, ...FILTER_PARAMETERS, ...NODE_META_PARAMETERS },
@@ -253,6 +254,7 @@ export const watchRoutes = [
     ),
   }),
   defineRoute("/v1/watch/service/:service", TAG, {
+    returnsServices: "named",
     GET: operation(
       "Watch a service's instances with their nodes and checks",
       {

@@ -77,13 +77,13 @@ const UsageVerdict = struct("UsageVerdict", {
 export type UsageVerdict = Static<typeof UsageVerdict>;
 
 const Use = struct("Use", {
-  Kind: text<"service" | "key" | "query" | "">({
+  Kind: text<"service" | "key" | "query" | "listing" | "">({
     description:
-      "What the calls accessed: a `service`, a `key` or a prepared `query`. Empty for all other calls, or if `Name` is hidden.",
+      "What the calls accessed: a `service`, a `key`, a prepared `query` or a `listing` of services. Empty for all other calls, or if `Name` is hidden.",
   }),
   Name: text({
     description:
-      "The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, `(deleted)` if it merged short-lived names that no longer exist, and `(hidden)` if your token can't read the record.",
+      "The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. For a listing, the node whose services were listed, or empty for all nodes. Shows `(others)` if a server merged several names to save memory, `(deleted)` if it merged short-lived names that no longer exist, and `(hidden)` if your token can't read the record.",
   }),
   IsPrefix: bool({
     description:
@@ -152,7 +152,7 @@ export const UsageReport = struct("UsageReport", {
   }),
   Uses: list(Use, {
     description:
-      "The nodes and tokens that used the service, key, token or policy during the period, most recent first. Each item aggregates calls with the same node, token and name. Empty for `/v1/usage/list` and `/v1/usage/graph`.",
+      "The nodes and tokens that used the service, key, token or policy during the period, most recent first. Each item aggregates calls with the same node, token and name. For a service without lookups, the items are the listings that could have returned it. Empty for `/v1/usage/list` and `/v1/usage/graph`.",
   }),
   Edges: list(UsageEdge, {
     description:

@@ -219,6 +219,7 @@ export const CATALOG = {
     { readonly Services: Readonly<Record<string, readonly string[]>> }
   >({
     ...CATALOG_READ,
+    returnsServices: "all",
     args: NODE_META_ARGS,
     reply: answer(
       { Services: map(list(text())) },
@@ -231,6 +232,7 @@ export const CATALOG = {
   /** The instances through which the service is reached over the mesh. */
   "Catalog.ConnectNodes": query<ServiceQuery, ServiceNodes>({
     ...CATALOG_READ,
+    returnsServices: "named",
     wireName: "Catalog.ServiceNodes",
     args: {
       ...SERVICE_ARGS,
@@ -240,6 +242,7 @@ export const CATALOG = {
   }),
   "Catalog.ServiceNodes": query<ServiceQuery, ServiceNodes>({
     ...CATALOG_READ,
+    returnsServices: "named",
     args: SERVICE_ARGS,
     reply: SERVICE_NODES,
     targetFor: ({ Connect }: WireServiceQuery) =>
@@ -250,6 +253,7 @@ export const CATALOG = {
     { readonly Services: readonly GatewayService[] | null }
   >({
     ...CATALOG_READ,
+    returnsServices: "configured",
     args: queryArgs({ ServiceName: text() }),
     reply: answer(
       { Services: list(GatewayService) },
@@ -259,15 +263,32 @@ export const CATALOG = {
   /** Returns the virtual IP address of a service, or "" if it has none. */
   "Catalog.VirtualIPForService": method<PeerQuery & { readonly ServiceName: string }, string>({
     ...READ,
+    returnsServices: "named",
     readsImports: true,
     isCachedForDns: true,
     args: peerQueryArgs({ ServiceName: text() }),
     reply: TEXT_REPLY,
   }),
-  "Catalog.NodeServices": query<NodeQuery, { readonly NodeServices: NodeServices | null }>({
+  /** In a full sync, `Lookups` has the services that clients have looked up on the agent itself. */
+  "Catalog.NodeServices": query<
+    NodeQuery & { readonly Lookups?: readonly string[] },
+    { readonly NodeServices: NodeServices | null }
+  >({
     ...CATALOG_READ,
+    returnsServices: "of-node",
     isCachedForDns: true,
-    args: peerQueryArgs({ Node: text() }),
+    args: convertedQueryArgs(
+      { ...PEER_QUERY, Node: text(), Lookups: extension(list(text())) },
+      {
+        toWire: ({ Node, Lookups = null, PeerName = "" }) => ({ Node, Lookups, PeerName }),
+        fromWire: (wire) => ({
+          ...toQuery(wire),
+          ...toPeer(wire.PeerName),
+          Node: wire.Node,
+          ...(wire.Lookups?.length ? { Lookups: wire.Lookups } : {}),
+        }),
+      },
+    ),
     reply: answer(
       { NodeServices: pointer(NodeServices) },
       {
@@ -283,6 +304,7 @@ export const CATALOG = {
     { readonly NodeServices: NodeServiceList }
   >({
     ...CATALOG_READ,
+    returnsServices: "of-node",
     args: convertedQueryArgs(
       { ...PEER_QUERY, Node: text(), MergeCentralConfig: SERVICE_QUERY.MergeCentralConfig },
       {

@@ -40,6 +40,7 @@ export const FEDERATION_STATE = {
     { readonly State: FederationState | null }
   >({
     ...BLOCKING_READ,
+    returnsServices: "configured",
     args: convertedQueryArgs(
       { Datacenter: text(), TargetDatacenter: text() },
       {
@@ -61,6 +62,7 @@ export const FEDERATION_STATE = {
   }),
   "FederationState.List": query<QueryOptions, { readonly States: readonly FederationState[] }>({
     ...BLOCKING_READ,
+    returnsServices: "configured",
     args: PLAIN_QUERY_ARGS,
     reply: listAnswer("States", FederationState),
   }),
@@ -70,6 +72,7 @@ export const FEDERATION_STATE = {
     { readonly DatacenterNodes: GatewaysByDatacenter }
   >({
     ...BLOCKING_READ,
+    returnsServices: "configured",
     args: PLAIN_QUERY_ARGS,
     reply: answer(
       { DatacenterNodes: map(list(CheckServiceNode)) },

@@ -228,6 +228,7 @@ const INSTANCES_READ = { ...CATALOG_READ, isCachedForDns: true } as const;
 export const HEALTH = {
   "Health.ServiceNodes": query<HealthServiceQuery, Instances>({
     ...INSTANCES_READ,
+    returnsServices: "named",
     args: instanceArgs("service"),
     reply: INSTANCES,
     targetFor: methodOf,
@@ -237,6 +238,7 @@ export const HEALTH = {
   /** The instances through which the service is reached over the mesh. */
   "Health.ConnectNodes": query<HealthServiceQuery, Instances>({
     ...INSTANCES_READ,
+    returnsServices: "named",
     wireName: "Health.ServiceNodes",
     args: instanceArgs("connect"),
     reply: INSTANCES,
@@ -244,6 +246,7 @@ export const HEALTH = {
   /** The ingress gateways that lead to the service. */
   "Health.IngressNodes": query<HealthServiceQuery, Instances>({
     ...INSTANCES_READ,
+    returnsServices: "named",
     wireName: "Health.ServiceNodes",
     args: instanceArgs("ingress"),
     reply: INSTANCES,
@@ -253,6 +256,7 @@ export const HEALTH = {
    * feed ends, or at once if there is none.
    */
   "Health.Feed": serverMethod<FeedArgs, void>({
+    returnsServices: "named",
     rate: "read",
     args: FEED_ARGS,
     reply: NO_REPLY,
@@ -260,16 +264,19 @@ export const HEALTH = {
   }),
   "Health.NodeChecks": query<NodeQuery, Checks>({
     ...CATALOG_READ,
+    returnsServices: "of-node",
     args: peerQueryArgs({ Node: text() }),
     reply: CHECKS,
   }),
   "Health.ServiceChecks": query<ServiceQuery, Checks>({
     ...CATALOG_READ,
+    returnsServices: "named",
     args: SERVICE_ARGS,
     reply: CHECKS,
   }),
   "Health.ChecksInState": query<NodeMetaQuery & { readonly State: string }, Checks>({
     ...CATALOG_READ,
+    returnsServices: "all",
     args: convertedQueryArgs(
       { ...NODE_META_QUERY, State: text() },
       {

@@ -132,6 +132,7 @@ const KEYRING_REPLY: ReplyCodec<
 
 const nodeDump = query<QueryOptions, NodeDump>({
   ...BLOCKING_READ,
+  returnsServices: "all",
   args: PLAIN_QUERY_ARGS,
   reply: NODE_DUMP,
 });
@@ -149,6 +150,7 @@ export const INTERNAL = {
    */
   "Internal.CatalogSummary": query<QueryOptions, CatalogSummary>({
     ...BLOCKING_READ,
+    returnsServices: "all",
     reads: "leader",
     isRollcallOnly: true,
     args: PLAIN_QUERY_ARGS,
@@ -178,18 +180,21 @@ export const INTERNAL = {
   /** Counts the nodes, services and checks by their health. */
   "Internal.CatalogOverview": query<QueryOptions, CatalogOverview>({
     ...BLOCKING_READ,
+    returnsServices: "all",
     args: PLAIN_QUERY_ARGS,
     reply: answer(CATALOG_OVERVIEW, { toWire: (value) => value, fromWire: (wire) => wire }),
   }),
   /** Returns one node with its services and checks. `Dump` is empty for an unknown node. */
   "Internal.NodeInfo": query<NodeQuery, NodeDump>({
     ...CATALOG_READ,
+    returnsServices: "of-node",
     args: peerQueryArgs({ Node: text() }),
     reply: NODE_DUMP,
   }),
   /** Returns every instance of every service. */
   "Internal.ServiceDump": query<PeerQuery, ServiceDump>({
     ...CATALOG_READ,
+    returnsServices: "all",
     args: convertedQueryArgs(SERVICE_DUMP_QUERY, {
       toWire: (args, own) => ({
         ...fromPeer(args),

@@ -84,6 +84,7 @@ export const MESH_TOPOLOGY = {
     { readonly Nodes: readonly CheckServiceNode[] }
   >({
     ...BLOCKING_READ,
+    returnsServices: "configured",
     args: queryArgs({ ServiceName: text(), ServiceKind: text() }),
     reply: listAnswer("Nodes", CheckServiceNode),
   }),
@@ -92,6 +93,7 @@ export const MESH_TOPOLOGY = {
     { readonly Dump: readonly Static<typeof GatewayInstance>[] }
   >({
     ...BLOCKING_READ,
+    returnsServices: "configured",
     args: NAME_ARGS,
     reply: listAnswer("Dump", GatewayInstance),
   }),

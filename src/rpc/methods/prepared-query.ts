@@ -134,6 +134,7 @@ export const PREPARED_QUERY = {
    */
   "PreparedQuery.Execute": query<PreparedQueryExecution, PreparedQueryResult>({
     ...READ,
+    returnsServices: "of-query",
     isCachedForDns: true,
     usesStoredToken: true,
     timer: "prepared-query.execute",
@@ -167,6 +168,7 @@ export const PREPARED_QUERY = {
    */
   "PreparedQuery.ExecuteRemote": query<PreparedQueryRemoteExecution, PreparedQueryResult>({
     ...READ,
+    returnsServices: "of-query",
     args: queryArgs({ Connect: bool(), Limit: int(), Query: PreparedQuery }),
     reply: RESULT,
   }),

@@ -37,7 +37,10 @@ export interface QueryOptions {
   readonly Filter: string;
   /** Sorts nodes, services and checks by their distance from this node, nearest first. */
   readonly Near?: string;
-  /** Whether a person looks at the result in the web UI, which `rollcall usage` does not count. */
+  /**
+   * Whether the result is only inspected, by a person in the web UI or by an agent for its own
+   * bookkeeping. `rollcall usage` does not count such a query.
+   */
   readonly IsVisit?: boolean;
   /**
    * Whether an agent sends the query only to keep its cache current. `rollcall status` does not

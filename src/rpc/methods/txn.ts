@@ -46,6 +46,7 @@ export const TXN = {
   /** The response lists an error for each operation that failed; then nothing was written. */
   "Txn.Apply": method<Transaction, TxnResponse>({
     ...WRITE,
+    returnsServices: "of-transaction",
     timer: "txn.apply",
     variant: { name: "Txn.ApplyExpiring", flag: "hasExpiry" },
     args: {
@@ -61,6 +62,7 @@ export const TXN = {
   /** Runs a transaction whose operations only read. It is not a blocking query. */
   "Txn.Read": query<QueryOptions & { readonly Ops: readonly TxnOp[] }, TxnResponse>({
     ...READ,
+    returnsServices: "of-transaction",
     hasLargeArgs: true,
     timer: "txn.read",
     args: convertedQueryArgs(

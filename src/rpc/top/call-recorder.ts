@@ -6,6 +6,7 @@ import { LimitError, LIMITS } from "../../limits/index.ts";
 import { checkTopQuery, type Top } from "../../model/index.ts";
 import { onThreads, pause, type Clock } from "../../platform/index.ts";
 import type { AnsweredCall } from "./answered-call.ts";
+import { LocalLookups } from "./local-lookups.ts";
 import type { Recording, RecordingOptions } from "./recording.ts";
 import type { UsageSink } from "./using-call.ts";
 
@@ -15,6 +16,8 @@ export class CallRecorder {
    * it.
    */
   usage: UsageSink | undefined;
+  /** Takes the place of `usage` on a client agent, for the requests that reach no server. */
+  readonly localLookups = new LocalLookups();
   readonly #clock: Clock;
   #recordings: readonly Recording[] = [];
   /**

@@ -2,7 +2,10 @@
  * A call as the record of usage sees it (`rollcall usage`). Unlike `top`, usage needs all subjects
  * of a call, and its start if it waits.
  */
+import { unreachable } from "../../errors/index.ts";
 import { keyGroupOf, type TxnOp } from "../../model/index.ts";
+import { METHODS, type RemoteMethodName } from "../methods/table.ts";
+import type { CallTraits, ReturnedServices } from "../methods/traits.ts";
 import { subjectOf } from "./answered-call.ts";
 
 export interface UsingCall {
@@ -14,7 +17,8 @@ export interface UsingCall {
   readonly datacenter: string;
   /**
    * The records that the call uses, such as `service web`, `query nearest-db` or `key app/config/`.
-   * A subject such as `prefix app/` stands for all keys with a shorter prefix.
+   * A subject such as `prefix app/` stands for all keys with a shorter prefix, `listing` for all
+   * services, and `listing n1` for the services on a node.
    */
   subjects: readonly string[];
   readonly isDns: boolean;
@@ -27,6 +31,8 @@ export interface UsingCall {
    * may read them from the cache, but it does not show that any client does so.
    */
   readonly isRefresh?: boolean;
+  /** Whether an agent reports the subjects for its clients, whose permissions it has checked. */
+  readonly isReport?: boolean;
   /** Whether the call is a blocking query or a subscription. */
   readonly isWaiting: boolean;
 }
@@ -42,6 +48,13 @@ export interface UsageSink {
 }
 
 const NO_SUBJECTS: readonly string[] = [];
+
+/** The subject of a listing of all services. */
+export const LISTING = "listing";
+
+/** Returns the subject of a listing of the services on a node, or "" without a node. */
+export const listingOfNode = (node: unknown): string =>
+  typeof node === "string" && node !== "" ? `${LISTING} ${node}` : "";
 
 /** Returns the use of a token by a call that has no subject, and whose source is not known. */
 export const useOfToken = (token: string): UsingCall => ({
@@ -67,8 +80,14 @@ export function subjectOfKeys(key: string, scope: "key" | "tree" | "names"): str
 const subjectOfKeyOp = (verb: string, key: string): string =>
   subjectOfKeys(key, verb.endsWith("-tree") ? "tree" : "key");
 
-export const subjectsOfOps = (ops: readonly TxnOp[]): readonly string[] =>
-  ops.map(({ KV }) => (KV ? subjectOfKeyOp(KV.Verb, KV.DirEnt.Key) : ""));
+/** An operation names an instance or a check by its ID, so it counts as a listing of its node. */
+function subjectOfOp({ KV, Service, Check }: TxnOp): string {
+  if (KV) return subjectOfKeyOp(KV.Verb, KV.DirEnt.Key);
+  if (Service?.Verb === "get") return listingOfNode(Service.Node);
+  return Check?.Verb === "get" ? listingOfNode(Check.Check.Node) : "";
+}
+
+export const subjectsOfOps = (ops: readonly TxnOp[]): readonly string[] => ops.map(subjectOfOp);
 
 /** The fields that matter, in our arguments and in Consul's structs. */
 interface Args {
@@ -82,6 +101,10 @@ interface Args {
   readonly PeerName?: string;
   readonly Status?: string;
   readonly ServiceName?: string;
+  readonly UseServiceKind?: boolean;
+  readonly ServiceKind?: string;
+  readonly Node?: unknown;
+  readonly Lookups?: readonly string[] | null;
   readonly QueryIDOrName?: string;
   readonly Query?: { readonly Service: { readonly Service: string } } | null;
   readonly Key?: string;
@@ -93,21 +116,39 @@ interface Args {
   readonly Ops?: readonly TxnOp[] | null;
 }
 
-function subjectsOfArgs(method: string, args: Args): readonly string[] {
-  if (method.startsWith("Health.") || method.startsWith("Catalog.")) {
-    return args.PeerName ? NO_SUBJECTS : [subjectOf("service", args.ServiceName)];
+function subjectsOfServices(returned: ReturnedServices, args: Args): readonly string[] {
+  if (args.PeerName) return NO_SUBJECTS;
+  switch (returned) {
+    case "named":
+      return [subjectOf("service", args.ServiceName)];
+    case "all":
+      // The proxies of Consul's agents ask only for the gateways.
+      return args.UseServiceKind && args.ServiceKind ? NO_SUBJECTS : [LISTING];
+    case "of-node":
+      return [listingOfNode(args.Node)];
+    case "of-query":
+      // Another datacenter sends the whole query when it fails over.
+      return args.Query
+        ? [subjectOf("service", args.Query.Service.Service)]
+        : [`query ${args.QueryIDOrName}`];
+    case "of-transaction":
+      return subjectsOfOps(args.Ops ?? []);
+    case "configured":
+      return NO_SUBJECTS;
+    default:
+      return unreachable(returned);
   }
+}
+
+function subjectsOfArgs(method: string, args: Args): readonly string[] {
+  const traits = METHODS[method as RemoteMethodName] as CallTraits | undefined;
+  if (traits?.returnsServices) return subjectsOfServices(traits.returnsServices, args);
   if (method === "KVS.ListKeys") {
     return [subjectOfKeys(args.Prefix ?? "", args.Seperator || args.Search ? "names" : "tree")];
   }
   if (method === "KVS.List") return [subjectOfKeys(args.Key ?? "", "tree")];
   if (method.startsWith("KVS.")) {
     return [subjectOfKeyOp(args.Op ?? "", args.DirEnt?.Key ?? args.Key ?? "")];
-  }
-  if (method.startsWith("Txn.")) return subjectsOfOps(args.Ops ?? []);
-  if (method === "PreparedQuery.Execute") return [`query ${args.QueryIDOrName}`];
-  if (method === "PreparedQuery.ExecuteRemote") {
-    return [subjectOf("service", args.Query?.Service.Service)];
   }
   return NO_SUBJECTS;
 }
@@ -128,7 +169,7 @@ export function useOfRpc(
   if (method === "ACL.TokenRead" && args.IsRefresh === true && args.TokenID === args.Token) {
     return undefined;
   }
-  return {
+  const use = {
     source,
     token: typeof args.Token === "string" ? args.Token : "",
     datacenter: typeof args.Datacenter === "string" ? args.Datacenter : "",
@@ -140,4 +181,7 @@ export function useOfRpc(
     isRefresh: args.IsRefresh === true || args.IsDns === true,
     isWaiting: method === "Health.Feed" || Number(args.MinQueryIndex) > 0,
   };
+  if (method !== "Catalog.NodeServices" || !args.Lookups?.length) return use;
+  const subjects = args.Lookups.map((name) => subjectOf("service", name));
+  return { ...use, subjects, isVisit: false, isRefresh: true, isReport: true };
 }

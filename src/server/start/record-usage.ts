@@ -33,6 +33,8 @@ export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUs
     servers: () => lookup.all,
     raftIds: () => raft.consensus.members.map(({ id }) => id),
     hasState: () => raft.consensus.condition.hasState,
+    hasLeft: () =>
+      pool.members().some(({ name, status }) => name === config.nodeName && status !== "alive"),
     hasOtherDatacenters: () =>
       wan.datacenters.names.length > 1 || config.datacenter !== config.primaryDatacenter,
   });

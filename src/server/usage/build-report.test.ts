@@ -95,6 +95,7 @@ function reportOn(
     servers: [{ name: "s1", problem: "" }],
     gaps: [],
     recordedSinceMs: 0,
+    listingsSinceMs: 0,
     nowMs: NOW_MS,
     hasOtherDatacenters: false,
     requiresKeyList: false,
@@ -114,6 +115,9 @@ const mayWrite = (permission: string): Cluster => ({
 const FEDERATED = { hasOtherDatacenters: true };
 
 test.each<[question: UsageRequest["Question"], name: string, verdict: string, cluster: Cluster]>([
+  ["service", "web", "unknown: Listings and local lookups were not", { listingsSinceMs: NOW_MS }],
+  ["service", "web", "unknown: A caller on n1 .* all services", { rows: [{ subject: "other listing" }] }],
+  ["service", "web", "unknown: .* agent of Consul", { rows: [{ subject: "listing n1" }] }],
   ["service", "web", "unused", { rows: [{ subject: "other key" }] }],
   ["service", "WEB", "used", { rows: [{ subject: "service web" }] }],
   ["service", "db", "unknown: It does not exist", {}],
@@ -125,8 +129,8 @@ test.each<[question: UsageRequest["Question"], name: string, verdict: string, cl
   ["service", "web", "unused", { rows: [{ subject: "other deleted 0", lastMs: 0 }] }],
   ["key", "app/config/port", "unknown: It was created", { rows: [{ subject: "other deleted 1" }] }],
   ["key", "app/config/port", "unused", { rows: [{ subject: "other deleted 2" }] }],
-  ["service", "web", "unknown: Proxies", { commands: [exportService("*")] }],
-  ["service", "web", "unknown: Proxies", { commands: [exportService("Web")] }],
+  ["service", "web", "unknown: The exported-services entry", { commands: [exportService("*")] }],
+  ["service", "web", "unknown: The exported-services entry", { commands: [exportService("Web")] }],
   ["service", "web", "unused", { commands: [exportService("db")] }],
   ["key", "app/config/port", "used", { rows: [{ subject: "prefix app/" }] }],
   ["key", "app/config/port", "unused", { rows: [{ subject: "prefix web/" }] }],
@@ -198,6 +202,7 @@ test("names each gap of the period, the latest one first", () => {
       gap("s4", "open", 0),
     ],
     recordedSinceMs: NOW_MS - 7_200_000,
+    listingsSinceMs: 0,
     rows: [{ subject: "other service" }],
   });
   expect(Gaps).toEqual([

@@ -3,6 +3,7 @@
  * can be missing.
  */
 import type { Authorizer } from "../../acl/index.ts";
+import { getOrCreate } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { formatTime, timeAt } from "../../encoding/go/index.ts";
 import { CONNECT_NATIVE, CONSUL_SERVICE, DAY_MS, foldCase, keyGroupOf } from "../../model/index.ts";
@@ -15,10 +16,12 @@ import type {
   UsageRequest,
   UsageVerdict,
 } from "../../model/index.ts";
+import { LISTING, listingOfNode } from "../../rpc/top/index.ts";
 import type { DeletedToken } from "./deleted-tokens.ts";
 import { HIDDEN, RowViewer } from "./row-viewer.ts";
 import type { Run } from "./server-runs.ts";
-import { UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
+import { ServiceReferences } from "./service-references.ts";
+import { NOT_FOUND, UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
 import {
   dayOf,
   daysBefore,
@@ -36,6 +39,15 @@ import type { LastUse, Row, UsageTable } from "./usage-table.ts";
 const LISTED_KEYS_MAX = 100_000;
 
 const MERGED = "A server has merged rows to save memory, so a use of this name may be missing.";
+const GAP_TEXTS: Readonly<Record<Run["state"], string>> = {
+  silent: "has recorded nothing",
+  open: "has lost records",
+  unannounced: "has lost records",
+  saved: "may have restarted and lost records",
+};
+const PROXY = "It is a proxy or a gateway, which callers reach without looking up its name.";
+const SILENT_AGENT =
+  "That is also how an agent of Consul or Rollcall 3.0 syncs, and such an agent does not report local lookups.";
 
 interface ReportSources extends UnseenUseSources {
   readonly table: UsageTable;
@@ -43,9 +55,17 @@ interface ReportSources extends UnseenUseSources {
   readonly servers: readonly Readonly<{ name: string; problem: string }>[];
   readonly gaps: readonly (Run & { readonly endMs: number })[];
   readonly recordedSinceMs: number;
+  /** The time until which a server may have received listings without recording them. */
+  readonly listingsSinceMs: number;
   readonly nowMs: number;
   readonly requiresKeyList: boolean;
   readonly findDeletedToken?: (accessor: string) => DeletedToken | undefined;
+}
+
+/** Returns the subject of a row if it is a listing. Merged listings stand for all services. */
+function listingOf({ subject }: Row): string | undefined {
+  if (subject === `other ${LISTING}`) return LISTING;
+  return kindAndName(subject)[0] === LISTING ? foldCase(subject) : undefined;
 }
 
 /** Returns whether a row matters for a question. A merged row matters for each name of its kind. */
@@ -56,6 +76,7 @@ export function concerns(
   if (Question === "token") return foldCase(row.accessor) === foldCase(Name);
   if (Question !== "service" && Question !== "key" && Question !== "graph") return true;
   if (mergeIndexOf(row.subject) !== undefined) return Question !== "graph";
+  if (listingOf(row) !== undefined) return Question === "service";
   const [kind, name] = kindAndName(row.subject);
   if (kind === "other") return name === (Question === "key" ? "key" : "service");
   if (Question !== "key") {
@@ -106,6 +127,9 @@ class ReportBuilder {
   readonly #sources: ReportSources;
   readonly #viewer: RowViewer;
   readonly #unseen: UnseenUses;
+  readonly #references = new ServiceReferences();
+  /** The listings in the period by their subject, as `listingOf` returns it. */
+  readonly #listings = new Map<string, Row[]>();
   readonly #gaps: string[];
   /**
    * The latest rows, by their subject and by `token ACCESSOR`. Services and accessors are in
@@ -141,8 +165,7 @@ class ReportBuilder {
         .filter(({ endMs }) => endMs >= startMs)
         .toSorted((a, b) => b.endMs - a.endMs)
         .map(({ name, state, endMs }) => {
-          const what = state === "silent" ? "has recorded nothing" : "has lost records";
-          return `${server(name)} ${what} up to ${minuteOf(Math.min(nowMs, endMs))}.`;
+          return `${server(name)} ${GAP_TEXTS[state]} up to ${minuteOf(Math.min(nowMs, endMs))}.`;
         }),
       ...(recordedSinceMs > startMs
         ? [`Records only go back to ${minuteOf(recordedSinceMs)}.`]
@@ -159,8 +182,8 @@ class ReportBuilder {
     for (const accessor of tokens?.map(({ AccessorID }) => AccessorID) ?? table.accessors()) {
       for (const row of withoutRepeats(table.rowsOf(accessor))) {
         this.#index(row);
-        const isCertain =
-          !row.subject.startsWith("other ") || Question === "token" || Question === "policy";
+        const isNamed = !row.subject.startsWith("other ") && listingOf(row) === undefined;
+        const isCertain = isNamed || Question === "token" || Question === "policy";
         if (isCertain) last = later(last, row);
         if (isCertain && Question !== "list" && this.#isInPeriod(row)) this.#show(row);
         yield;
@@ -173,6 +196,13 @@ class ReportBuilder {
     }
     if (Question === "graph" && this.#isInPeriod(this.#latest.get("other service"))) {
       this.#gaps.push("A server has merged rows to save memory, so edges may be missing.");
+    }
+
+    if (Question === "service" && !this.#isInPeriod(last)) {
+      yield* this.#references.read(this.#sources.view, this.#viewer);
+      for (const subject of this.#listingSubjects(this.#query.Name)) {
+        for (const row of this.#listings.get(subject) ?? []) yield this.#show(row);
+      }
     }
 
     const shown = [...this.#shown].toSorted(([, a], [, b]) => b.lastMs - a.lastMs);
@@ -235,7 +265,11 @@ class ReportBuilder {
     if (this.#isInPeriod(row)) {
       this.#mergeIndex = Math.min(this.#mergeIndex, mergeIndexOf(row.subject) ?? Infinity);
     }
-    const subject = kind === "service" ? foldCase(row.subject) : row.subject;
+    const listing = listingOf(row);
+    if (listing !== undefined && this.#isInPeriod(row)) {
+      getOrCreate(this.#listings, listing, () => []).push(row);
+    }
+    const subject = listing ?? (kind === "service" ? foldCase(row.subject) : row.subject);
     for (const key of [subject, `token ${foldCase(row.accessor)}`]) {
       this.#latest.set(key, later(this.#latest.get(key), row) ?? row);
     }
@@ -259,8 +293,8 @@ class ReportBuilder {
   /**
    * Judges whether one record was used in the period of the report.
    *
-   * @param unseenUse a method of `UnseenUses`. It can be expensive, and is called only for a record
-   *   without a use.
+   * @param unseenUse returns why the record may be in use anyway. It can be expensive, and is called
+   *   only for a record without a use.
    */
   #verdict(
     Kind: UsageKind,
@@ -287,6 +321,41 @@ class ReportBuilder {
     };
   }
 
+  /** Returns the subjects of the listings that can have returned a service. */
+  #listingSubjects(service: string): string[] {
+    const nodes = this.#sources
+      .view()
+      .instances(service)
+      .map(({ Node }) => Node);
+    return [LISTING, ...new Set(nodes.map((node) => foldCase(listingOfNode(node))))];
+  }
+
+  /** Returns why a service that was not looked up may still be needed, or "". */
+  #doubtAboutService(name: string): string {
+    const { view, listingsSinceMs, nowMs } = this.#sources;
+    const instances = view().instances(name);
+    if (instances.length === 0) return NOT_FOUND;
+    if (instances.some(({ Service }) => Service.Kind !== "")) return PROXY;
+    const record = this.#references.find(name);
+    if (record !== undefined) return `${record} refers to it.`;
+
+    const listing = this.#listingSubjects(name)
+      .map((subject) => this.#latest.get(subject))
+      .find((row) => this.#isInPeriod(row));
+    if (listing !== undefined) return this.#describeListing(listing);
+    return listingsSinceMs > nowMs - this.#query.PeriodMs
+      ? `Listings and local lookups were not recorded before ${minuteOf(Math.min(nowMs, listingsSinceMs))}.`
+      : "";
+  }
+
+  #describeListing(row: Row): string {
+    const { Node, Name, TokenDescription } = this.#viewer.use(row);
+    const token = TokenDescription && ` with the token ${JSON.stringify(TokenDescription)}`;
+    const services = listingOf(row) === LISTING ? "all services" : `the services on ${Name}`;
+    const text = `A caller on ${Node}${token} has listed ${services}, and may use it without a lookup.`;
+    return Name === Node && Name !== HIDDEN ? `${text} ${SILENT_AGENT}` : text;
+  }
+
   #verdictOfOne(
     kind: UsageKind,
     last: Row | undefined,
@@ -296,7 +365,7 @@ class ReportBuilder {
     const { acl } = this.#sources.view();
     const unseen = this.#unseen;
     if (kind === "service") {
-      return this.#verdict(kind, Name, "", last, () => unseen.ofService(Name));
+      return this.#verdict(kind, Name, "", last, () => this.#doubtAboutService(Name));
     }
     if (kind === "key") {
       const group = keyGroupOf(Name);
@@ -336,12 +405,13 @@ class ReportBuilder {
       const ofToken = (): string => this.#unseen.ofToken(token);
       yield void verdicts.push(this.#verdict("token", AccessorID, Description, last, ofToken));
     }
+    if (has("service")) yield* this.#references.read(view, this.#viewer);
     // The list omits proxies, gateways and the servers, because no lookup names them.
     const services = new Set([...view().serviceNames(""), ...view().serviceNames(CONNECT_NATIVE)]);
     for (const name of has("service") ? [...services].toSorted() : []) {
       if (name === CONSUL_SERVICE || !this.#viewer.mayRead("service", name)) continue;
       const last = this.#latest.get(`service ${foldCase(name)}`);
-      const ofService = (): string => this.#unseen.ofService(name);
+      const ofService = (): string => this.#doubtAboutService(name);
       yield void verdicts.push(this.#verdict("service", name, "", last, ofService));
     }
     if (has("key")) yield* this.#listKeys(verdicts);

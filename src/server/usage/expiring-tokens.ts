@@ -2,6 +2,7 @@
  * Finds the tokens that expire soon or have expired, although they are still in use, for `rollcall
  * status`.
  */
+import { hash } from "node:crypto";
 import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import { wallMsOf } from "../../encoding/go/index.ts";
 import {
@@ -21,6 +22,7 @@ import {
   type Store,
   type Tables,
 } from "../state/index.ts";
+import type { ExpiredToken } from "./table-text.ts";
 import type { UsageTable } from "./usage-table.ts";
 
 /** Tokens with a shorter lifetime are made for one task, and are meant to expire. */
@@ -55,21 +57,29 @@ const CLOCK_SLACK_MS = 60_000;
 
 const decodeToken = recordDecoder(AclToken);
 
-interface Expired {
-  readonly token: AclToken;
-  refusedAtWallMs: number;
-}
+const hashOf = (secret: string): string => hash("sha256", secret, "base64");
+
+type Dated = Omit<ExpiredToken, "hash" | "refusedMs">;
+
+const toDated = (token: AclToken): Dated => ({
+  AccessorID: token.AccessorID,
+  Description: token.Description,
+  CreateIndex: token.CreateIndex,
+  expirationMs: expirationMsOf(token),
+  lifetimeMs: lifetimeMsOf(token),
+});
 
 /**
  * The leader deletes a token as soon as it has expired, which is when its users begin to fail. So
- * this class observes the store, and keeps such tokens in memory to recognize their calls.
+ * this class observes the store, and keeps such tokens to recognize their calls. The servers save
+ * and exchange them, because a snapshot has no trace of a deleted token.
  */
 export class ExpiringTokens implements PreparingObserver {
   readonly #clock: Clock;
   readonly #store: Store;
   readonly #table: UsageTable;
-  /** The tokens that were deleted after their expiry, by their secrets. */
-  readonly #expired = new SizedCache<Expired>(EXPIRED_MAX);
+  /** The tokens that were deleted after their expiry, by the hashes of their secrets. */
+  readonly #expired = new SizedCache<ExpiredToken>(EXPIRED_MAX);
 
   constructor(clock: Clock, store: Store, table: UsageTable) {
     this.#clock = clock;
@@ -83,9 +93,11 @@ export class ExpiringTokens implements PreparingObserver {
     changes: readonly RecordChange[],
     stamp?: CommandStamp,
   ): Steps<() => boolean> {
-    const tokens: AclToken[] = [];
+    const [tokens, created]: [AclToken[], AclToken[]] = [[], []];
     yield* forEachInSteps(changes, ({ table, previous, next }) => {
-      if (table !== tables.aclTokens || previous === undefined || next !== undefined) return;
+      if (table !== tables.aclTokens) return;
+      if (previous === undefined) created.push(decodeToken(next as OpaqueRecord));
+      if (previous === undefined || next !== undefined) return;
       const token = decodeToken(previous as OpaqueRecord);
       // A restarted server applies old commands again, so the time of the command counts.
       const deletedAtMs = stamp?.wallMs ?? this.#clock.wallMs();
@@ -94,43 +106,73 @@ export class ExpiringTokens implements PreparingObserver {
     });
 
     return () => {
-      for (const token of tokens) {
-        this.#expired.set(token.SecretID, { token, refusedAtWallMs: -Infinity });
-      }
+      this.merge(
+        tokens.map((one) => ({ ...toDated(one), hash: hashOf(one.SecretID), refusedMs: 0 })),
+      );
+      for (const token of created) this.#noteStored(token);
       return false;
     };
   }
 
-  /** Does nothing, because `list` compares each token with the current state. */
-  restored(): void {}
+  restored(): void {
+    if (this.save().length === 0) return;
+    for (const token of this.#store.view().acl.tokens()) this.#noteStored(token);
+  }
+
+  /** An operator can repair all users at once, by creating a token with the same secret. */
+  #noteStored(token: AclToken): void {
+    const key = hashOf(token.SecretID);
+    const expirationMs = this.#expired.get(key)?.expirationMs ?? Infinity;
+    if (expirationMsOf(token) > expirationMs) this.#expired.delete(key);
+  }
 
   /** Records a call whose secret belongs to no valid token. */
   noteRefusal(secret: string): void {
-    const expired = this.#expired.get(secret);
-    if (expired !== undefined) expired.refusedAtWallMs = this.#clock.wallMs();
+    const expired = this.#expired.get(hashOf(secret));
+    if (expired === undefined) return;
+    this.#expired.set(expired.hash, { ...expired, refusedMs: Math.floor(this.#clock.wallMs()) });
+  }
+
+  save(): readonly ExpiredToken[] {
+    return this.#expired.values();
+  }
+
+  /** Adds the tokens from this server's file, or from another server. */
+  merge(tokens: readonly ExpiredToken[]): void {
+    for (const token of tokens) {
+      const known = this.#expired.get(token.hash) ?? token;
+      const latest = known.expirationMs > token.expirationMs ? known : token;
+      this.#expired.set(token.hash, {
+        ...latest,
+        refusedMs: Math.max(known.refusedMs, token.refusedMs),
+      });
+    }
   }
 
   /** Returns the tokens in use that expire soon, or have expired. */
   list(): ExpiringToken[] {
     const nowMs = this.#clock.wallMs();
-    const { acl } = this.#store.view();
-    const isRecent = (atMs: number): boolean => nowMs - atMs < USE_LASTS_MS;
-    const wasUsed = ({ AccessorID }: AclToken): boolean =>
-      this.#table.rowsOf(AccessorID).some(({ lastMs }) => isRecent(lastMs));
-
-    const expired = this.#expired
-      .values()
-      .filter(({ token, refusedAtWallMs }) => isRecent(refusedAtWallMs) || wasUsed(token))
-      // An operator can repair all users at once, by creating a token with the same secret.
-      .filter(({ token }) => acl.tokenBySecret(token.SecretID) === undefined)
-      .map(({ token }) => token);
-    return [...this.#findStored(nowMs).filter(wasUsed), ...expired].map((token) => ({
+    const stored = this.#findStored(nowMs).filter((token) => this.#wasUsed(token));
+    return [...stored.map(toDated), ...this.listExpired()].map((token) => ({
       CreateIndex: token.CreateIndex,
       AccessorID: token.AccessorID,
       Description: token.Description,
-      SecondsLeft: Math.floor((expirationMsOf(token) - nowMs) / 1000),
-      LifetimeSeconds: Math.round(lifetimeMsOf(token) / 1000),
+      SecondsLeft: Math.floor((token.expirationMs - nowMs) / 1000),
+      LifetimeSeconds: Math.round(token.lifetimeMs / 1000),
     }));
+  }
+
+  /** Returns the expired tokens that are still in use. */
+  listExpired(): ExpiredToken[] {
+    return this.save().filter((token) => this.#isRecent(token.refusedMs) || this.#wasUsed(token));
+  }
+
+  #isRecent(wallMs: number): boolean {
+    return this.#clock.wallMs() - wallMs < USE_LASTS_MS;
+  }
+
+  #wasUsed({ AccessorID }: Pick<Dated, "AccessorID">): boolean {
+    return this.#table.rowsOf(AccessorID).some(({ lastMs }) => this.#isRecent(lastMs));
   }
 
   /** Returns the tokens of the store that were ever used here, and whose notice has begun. */

@@ -10,6 +10,7 @@ import {
   type Use,
   type UsageEdge,
 } from "../../model/index.ts";
+import { LISTING } from "../../rpc/top/index.ts";
 import type { ReadView } from "../state/index.ts";
 import type { DeletedToken } from "./deleted-tokens.ts";
 import { kindAndName, MANY, mergeIndexOf, VISIT, type Row } from "./usage-table.ts";
@@ -75,6 +76,7 @@ export class RowViewer {
     const [kind, name] = kindAndName(subject);
     if (mergeIndexOf(subject) !== undefined) return "(deleted)";
     if (kind === "other") return "(others)";
+    if (kind === LISTING) return name && this.node(name);
     if (kind === "service" || kind === "query") return this.mayRead(kind, name) ? name : HIDDEN;
     if (kind === "" || this.#authorizer === undefined) return name;
     const access = this.#options.requiresKeyList ? "list" : "read";

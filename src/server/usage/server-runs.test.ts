@@ -47,7 +47,7 @@ test("a saved run is complete only with its rows, and then stays so", () => {
 test("a server that was seen is a gap, unless it announces a run soon", () => {
   const runs = runsOf();
   for (const nowMs of [10, 20]) runs.markSeen({ id: "s1", name: "s1" }, nowMs);
-  runs.add(run("late", 10 + SAVE_INTERVAL_MS, "saved"));
+  runs.add({ ...run("late", 10 + SAVE_INTERVAL_MS, "saved"), leftMs: 2 * SAVE_INTERVAL_MS });
   expect([runs.sinceMs, gapsOf(runs)]).toEqual([
     10 + SAVE_INTERVAL_MS,
     { "unannounced s1": 10 + SAVE_INTERVAL_MS },
@@ -66,4 +66,9 @@ test("keeps 2,000 runs, and begins the record after the dropped ones", () => {
   expect(runsOf().sinceMs).toBe(0);
   const runs = runsOf(...Array.from({ length: 2002 }, (_, at) => run(`${at}`, 10 * at)));
   expect([runs.runs.length, runs.floorMs, runs.sinceMs]).toEqual([2000, 20, 20]);
+});
+
+test("listings are recorded from the end of the last run that has not recorded them", () => {
+  const current = { ...run("new", 50), hasListings: true };
+  expect([runsOf(current), runsOf(run("old", 1, "saved"), current)].map((runs) => runs.listingsSinceMs)).toEqual([0, 50]);
 });

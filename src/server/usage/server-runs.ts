@@ -6,6 +6,10 @@
  * The rows of a run are complete if the run still answers, or if it has stopped in order and its
  * rows are in the table. Any other run is a gap. Each period ends now, so only the end of a gap
  * matters.
+ *
+ * A server that has stopped can start again and be lost before it has told anyone. So the time
+ * after a saved run is a gap too, unless the server has left the cluster, or has announced a later
+ * run that continues its file.
  */
 
 /** The interval at which servers save their tables, and note which servers still exist. */
@@ -34,6 +38,14 @@ export interface Run {
    *   such a run becomes known.
    */
   readonly state: "open" | "saved" | "silent" | "unannounced";
+  /** Whether the run records listings and local lookups, which Rollcall 3.0 does not. */
+  readonly hasListings?: boolean;
+  /** Whether the run has started without a file, so that it knows no earlier run of its server. */
+  readonly isFirst?: boolean;
+  /** The time at which the run has stopped, if its server had left the cluster. */
+  readonly leftMs?: number;
+  /** The last time at which another server has seen this server join the gossip pool. */
+  readonly joinedMs?: number;
 }
 
 export interface KnownRuns {
@@ -58,11 +70,26 @@ export class ServerRuns implements KnownRuns {
     return Math.max(this.floorMs, this.runs.find(isReal)?.startMs ?? 0);
   }
 
+  /** The time from which all runs have recorded listings. */
+  get listingsSinceMs(): number {
+    const blind = this.runs.filter((run) => isReal(run) && run.hasListings !== true);
+    return Math.max(0, ...blind.map((run) => this.#endOf(run)));
+  }
+
   add(run: Run): void {
     const known = this.#runs.get(run.id) ?? run;
     const startMs = Math.max(run.startMs, known.startMs);
     const state = known.state === "saved" ? "saved" : run.state;
-    this.#runs.set(run.id, { ...run, startMs, seenMs: Math.max(run.seenMs, known.seenMs), state });
+    const seenMs = Math.max(run.seenMs, known.seenMs);
+    const joinedMs = Math.max(run.joinedMs ?? 0, known.joinedMs ?? 0);
+    this.#runs.set(run.id, {
+      ...known,
+      ...run,
+      startMs,
+      seenMs,
+      state,
+      ...(joinedMs > 0 && { joinedMs }),
+    });
   }
 
   /**
@@ -98,6 +125,12 @@ export class ServerRuns implements KnownRuns {
     this.add({ ...(this.latestOf(serverId) ?? this.#runs.get(id) ?? first), seenMs: nowMs });
   }
 
+  /** Notes that a server has joined the gossip pool, so that it may run again after its leave. */
+  markJoined(serverId: string, joinedMs: number): void {
+    const latest = this.latestOf(serverId);
+    if (latest !== undefined) this.add({ ...latest, joinedMs });
+  }
+
   /**
    * Returns the runs that may lack rows, each with the latest time of such a row.
    *
@@ -110,11 +143,16 @@ export class ServerRuns implements KnownRuns {
         (run) =>
           isReal(run) && run.serverId === serverId && run.startMs < startMs + SAVE_INTERVAL_MS,
       );
-    const lost = runs.filter((run) =>
-      run.state === "unannounced"
-        ? !isAnnounced(run)
-        : run.state !== "saved" && !answering.has(run.id),
-    );
+    const isAccountedFor = ({ serverId, startMs, leftMs = 0, joinedMs = 0 }: Run): boolean => {
+      const next = runs.find(
+        (run) => isReal(run) && run.serverId === serverId && run.startMs > startMs,
+      );
+      return next !== undefined && next.isFirst !== true ? true : leftMs > joinedMs;
+    };
+    const lost = runs.filter((run) => {
+      if (run.state === "unannounced") return !isAnnounced(run);
+      return !answering.has(run.id) && (run.state !== "saved" || !isAccountedFor(run));
+    });
     return lost.map((run) => ({ ...run, endMs: this.#endOf(run) }));
   }
 

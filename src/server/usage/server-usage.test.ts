@@ -78,6 +78,7 @@ function createCluster() {
       servers: () => [...members.values()].flatMap((member) => knownServer(member) ?? []),
       raftIds: () => [...members.keys()],
       hasState: () => true,
+      hasLeft: () => !members.has(name),
       hasOtherDatacenters: () => false,
       ...options,
     });
@@ -145,8 +146,8 @@ test("a server that leaves hands its rows to the first server that takes them", 
   const disabled = await start("s1", {}, DISABLED);
   const [s2, s3] = [await start("s2"), await start("s3")];
   s3.readKey();
-  await s3.stop();
   gossip("s3", "left");
+  await s3.stop();
   expect(await s2.report()).toEqual(["used", "Server s1 has usage.enabled = false"]);
   await disabled.stop();
   expect(await disabled.platform.disk.read(FILE)).toBeUndefined();
@@ -209,3 +210,20 @@ test("a server that had left before this one saw it is no gap, but one that has 
   await clock.run(1);
   expect(await report()).toEqual(["unknown", "Server s3 is not responding"]);
 });
+
+test.for(["stops", "leaves and joins again", "returns with an empty disk"])(
+  "a server that %s is a gap if it may have run without telling the others",
+  async (event) => {
+    const { clock, start, gossip } = createCluster();
+    const [s1, s2] = [await start("s1"), await start("s2")];
+    if (event === "leaves and joins again") gossip("s2", "left");
+    await s2.stop();
+    await clock.run(1000);
+    // The server starts again and receives calls, but none of its own calls gets through.
+    gossip("s2", "alive");
+    gossip("s2", "failed");
+    if (event === "returns with an empty disk") await start("s2");
+    else gossip("s2", "left");
+    expect(await s1.report()).toEqual(["unknown", "Server s2 may have restarted and lost records"]);
+  },
+);

@@ -70,6 +70,8 @@ interface ServerUsageOptions {
   readonly servers: () => readonly KnownServer[];
   readonly raftIds: () => readonly string[];
   readonly hasState: () => boolean;
+  /** Returns whether this server has left the gossip pool, or is leaving it. */
+  readonly hasLeft: () => boolean;
   readonly hasOtherDatacenters: () => boolean;
 }
 
@@ -105,7 +107,7 @@ export class ServerUsage implements AsyncDisposable {
   #saveTimer: Disposable | undefined;
   #retryTimer: Disposable | undefined;
   #lossTimer: Disposable | undefined;
-  /** The names of the lost services that were looked up at the last check. */
+  /** The lost services and the expired tokens that were in use at the last check. */
   #reportedLosses: ReadonlySet<string> = new Set();
 
   constructor(options: ServerUsageOptions) {
@@ -128,7 +130,15 @@ export class ServerUsage implements AsyncDisposable {
     });
     this.#path = config.devMode ? undefined : join(config.dataDir, FILE_NAME);
     const id = Buffer.from(platform.random.fork("usage").bytes(16)).toString("hex");
-    this.#run = { id, serverId, name: nodeName, startMs: 0, seenMs: 0, state: "open" };
+    this.#run = {
+      id,
+      serverId,
+      name: nodeName,
+      startMs: 0,
+      seenMs: 0,
+      state: "open",
+      hasListings: true,
+    };
   }
 
   /**
@@ -140,7 +150,14 @@ export class ServerUsage implements AsyncDisposable {
     if (this.#isEnabled) await this.#load();
     // A clock that was set back must not change the order of the runs.
     const startMs = Math.max(this.#nowMs, (this.#runs.latestOf(nodeId)?.startMs ?? 0) + 1);
-    this.#run = { ...this.#run, id: `${startMs}-${this.#run.id}`, startMs, seenMs: startMs };
+    const isFirst = this.#copied !== undefined;
+    this.#run = {
+      ...this.#run,
+      id: `${startMs}-${this.#run.id}`,
+      startMs,
+      seenMs: startMs,
+      isFirst,
+    };
     this.#runs.add(this.#run);
     // If the run cannot be saved, delete the file. Without this run, it would look complete after a
     // crash.
@@ -163,6 +180,7 @@ export class ServerUsage implements AsyncDisposable {
     if (server === undefined || server.id === this.#options.nodeId) return;
     // The pool also reports servers that have left long ago. These receive no calls.
     const isPresent = !["left", "reaped", "foreign"].includes(server.status);
+    if (isPresent && !this.#present.has(server.id)) this.#runs.markJoined(server.id, this.#nowMs);
     if (this.#present.delete(server.id) || isPresent) this.#runs.markSeen(server, this.#nowMs);
     if (isPresent) this.#present.add(server.id);
     this.#informed.delete(server.id);
@@ -262,6 +280,7 @@ export class ServerUsage implements AsyncDisposable {
         // A server that has a problem is reported for that problem, and not also for its gaps.
         gaps: runs.gaps(answering).filter(({ serverId }) => !servers.get(serverId)?.problem),
         recordedSinceMs: runs.sinceMs,
+        listingsSinceMs: runs.listingsSinceMs,
         nowMs: this.#nowMs,
         view: () => store.view(),
         hasOtherDatacenters: hasOtherDatacenters(),
@@ -285,8 +304,9 @@ export class ServerUsage implements AsyncDisposable {
     const stop = async (): Promise<void> => {
       // Mark the run as saved only after a save in progress has encoded the table. That save lacks
       // the last rows, so it must not contain the mark.
+      const left = this.#options.hasLeft() && { leftMs: this.#nowMs };
       await this.#tableLoops.run(async () =>
-        this.#runs.add({ ...this.#run, seenMs: this.#nowMs, state: "saved" }),
+        this.#runs.add({ ...this.#run, ...left, seenMs: this.#nowMs, state: "saved" }),
       );
       const lines = await this.#encode(ALL_ROWS);
       await Promise.all([this.#write(lines), this.#handOver(lines)]);
@@ -313,13 +333,20 @@ export class ServerUsage implements AsyncDisposable {
     }
   }
 
-  /** @param hasLosses whether it includes the lost services, which can be thousands */
+  /** @param hasLosses whether it includes the lost services and expired tokens, which can be many */
   #summary(hasLosses = false): string {
     const { runs, floorMs } = this.#runs;
     const runId = this.#isEnabled ? this.#run.id : "";
     const losses = hasLosses ? this.recorder.saveLostServices() : [];
-    const summary = { runs, floorMs, runId, nowMs: this.#nowMs };
-    return encodeSummary(losses.length === 0 ? summary : { ...summary, losses });
+    const expired = hasLosses ? this.recorder.expiringTokens.save() : [];
+    return encodeSummary({
+      runs,
+      floorMs,
+      runId,
+      nowMs: this.#nowMs,
+      ...(losses.length > 0 && { losses }),
+      ...(expired.length > 0 && { expired }),
+    });
   }
 
   /** Returns the lines of the rows that a question needs, and the summary. */
@@ -418,7 +445,7 @@ export class ServerUsage implements AsyncDisposable {
       const { summary } = decodeTable(text);
       if (copies) await this.#tableLoops.run(() => this.#read(text, this.#table, this.#runs));
       else this.#runs.merge(summary, "without rows");
-      if (this.#isEnabled) this.recorder.lostServices.merge(summary.losses ?? []);
+      if (this.#isEnabled) this.#mergeRisks(summary);
       this.#copied?.add(server.id);
     } catch (error) {
       // The server may be starting or stopping, so it is informed again later. A report names the
@@ -472,12 +499,16 @@ export class ServerUsage implements AsyncDisposable {
     try {
       const bytes = await this.#options.platform.disk.read(this.#path);
       if (bytes === undefined) return;
-      const { losses = [] } = await this.#read(verifiedText(bytes), this.#table, this.#runs);
-      this.recorder.lostServices.merge(losses);
+      this.#mergeRisks(await this.#read(verifiedText(bytes), this.#table, this.#runs));
       this.#copied = undefined;
     } catch (error) {
       this.#warn("read", error);
     }
+  }
+
+  #mergeRisks({ losses = [], expired = [] }: Summary): void {
+    this.recorder.lostServices.merge(losses);
+    this.recorder.expiringTokens.merge(expired);
   }
 
   /**
@@ -485,7 +516,10 @@ export class ServerUsage implements AsyncDisposable {
    * also drops the old ones, even if nobody asks for the status.
    */
   #saveNewLosses(): void {
-    const names = this.recorder.listLostServices().map(({ Name }) => Name);
+    const names = [
+      ...this.recorder.listLostServices().map(({ Name }) => `service ${Name}`),
+      ...this.recorder.expiringTokens.listExpired().map(({ AccessorID }) => `token ${AccessorID}`),
+    ];
     if (names.some((name) => !this.#reportedLosses.has(name))) void this.#save();
     this.#reportedLosses = new Set(names);
   }

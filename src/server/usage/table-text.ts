@@ -15,12 +15,26 @@ const ROWS_PER_LINE = 250;
  */
 export type SavedLoss = readonly [name: string, lostAtWallMs: number, idleMs: number | null];
 
+/** A token that was deleted after its expiry. The times are wall times in milliseconds. */
+export interface ExpiredToken {
+  /** The SHA-256 of the secret, by which a server recognizes the calls with this token. */
+  readonly hash: string;
+  readonly AccessorID: string;
+  readonly Description: string;
+  readonly CreateIndex: number;
+  readonly expirationMs: number;
+  readonly lifetimeMs: number;
+  /** The time of the last call that was refused for this token; 0 without one. */
+  readonly refusedMs: number;
+}
+
 export interface Summary extends KnownRuns {
   /** The run that has written the text; "" if it records nothing. */
   readonly runId: string;
   readonly nowMs: number;
   /** A stored text can lack this field, which means that no loss is known. */
   readonly losses?: readonly SavedLoss[];
+  readonly expired?: readonly ExpiredToken[];
 }
 
 type Tuple = readonly [string, string, string, number, string, boolean, number];
@@ -39,8 +53,8 @@ export function* encodeRows(rows: readonly Row[]): Generator<string, void> {
   }
 }
 
-export const encodeSummary = ({ runs, floorMs, runId, nowMs, losses }: Summary): string =>
-  JSON.stringify({ format: FORMAT, runs, floorMs, runId, nowMs, losses });
+export const encodeSummary = ({ runs, floorMs, runId, nowMs, losses, expired }: Summary): string =>
+  JSON.stringify({ format: FORMAT, runs, floorMs, runId, nowMs, losses, expired });
 
 /**
  * Parses the summary of a table. Its rows are parsed line by line, while the caller iterates over
@@ -55,7 +69,13 @@ export function decodeTable(text: string): { summary: Summary; lines: Iterable<r
     typesOf([id, serverId, name, startMs, seenMs, state]) === RUN_TYPES;
   const isLoss = ([name, lostAtWallMs, idleMs]: SavedLoss): boolean =>
     typesOf([name, lostAtWallMs, idleMs ?? 0]) === "string,number,number";
+  const isExpired = (token: ExpiredToken): boolean =>
+    typesOf([token.hash, token.AccessorID, token.Description]) === "string,string,string" &&
+    [token.CreateIndex, token.expirationMs, token.lifetimeMs, token.refusedMs].every(
+      Number.isFinite,
+    );
   if (
+    summary.expired?.every(isExpired) === false ||
     summary.format !== FORMAT ||
     typeof summary.floorMs !== "number" ||
     !summary.runs.every(isRun) ||

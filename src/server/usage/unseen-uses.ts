@@ -3,12 +3,11 @@
  * method returns "" if there is none.
  */
 import type { Authorizer } from "../../acl/index.ts";
-import { foldCase, type AclToken, type UsageKind } from "../../model/index.ts";
+import type { AclToken, UsageKind } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 
-const NOT_FOUND = "It does not exist, and the servers do not record calls for nonexistent names.";
-const NO_LOOKUPS =
-  "Proxies, gateways and services exported to other clusters can be reached without a local lookup.";
+export const NOT_FOUND =
+  "It does not exist, and the servers do not record calls for nonexistent names.";
 const LOCKED =
   "A session holds a lock on a key, and holding a lock generates no calls for that key.";
 const TOKEN_ELSEWHERE = "Other datacenters accept the same token. Check each of them too.";
@@ -45,21 +44,6 @@ export class UnseenUses {
   constructor(sources: UnseenUseSources, caller: Authorizer | undefined) {
     this.#sources = sources;
     this.#caller = caller;
-  }
-
-  /**
-   * Returns why a service may be in use without recorded calls, or "". The caller must be allowed
-   * to read the service.
-   */
-  ofService(name: string): string {
-    const view = this.#sources.view();
-    const instances = view.instances(name);
-    if (instances.length === 0) return NOT_FOUND;
-    const exported = view.configEntries.find("exported-services", "default");
-    const isExported = (exported?.Services ?? []).some(
-      ({ Name }) => Name === "*" || foldCase(Name) === foldCase(name),
-    );
-    return isExported || instances.some(({ Service }) => Service.Kind !== "") ? NO_LOOKUPS : "";
   }
 
   ofKey(key: string): string {

@@ -7,7 +7,7 @@ import { RollcallError } from "../../errors/index.ts";
 import type { LostService, PreparedQuery } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
 import type { PoolMember } from "../../rpc/index.ts";
-import type { UsageSink, UsingCall } from "../../rpc/top/index.ts";
+import { LISTING, listingOfNode, type UsageSink, type UsingCall } from "../../rpc/top/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import type { Store } from "../state/index.ts";
 import { ExpiringTokens } from "./expiring-tokens.ts";
@@ -37,6 +37,7 @@ const UNRESOLVED: Caller = { accessor: MANY };
  * group for which this is false.
  */
 function mayRead(authorizer: Authorizer, subject: string): boolean {
+  if (subject.startsWith(LISTING)) return authorizer.allowsAny("service", "read");
   const resource = subject.startsWith(SERVICE) ? "service" : "key";
   return authorizer.allows(resource, subject.slice(subject.indexOf(" ") + 1), "read");
 }
@@ -137,6 +138,7 @@ export class UsageRecorder implements UsageSink {
   exists(subject: string): boolean {
     const [kind, name] = kindAndName(subject);
     if (kind === "service") return this.#options.store.view().serviceName(name) !== undefined;
+    if (kind === LISTING) return this.#findListing(WITHOUT_ACLS, name) !== undefined;
     if (kind !== "query") return this.#findKeys(WITHOUT_ACLS, kind, name) !== undefined;
     try {
       return this.#options.store.view().resolveQuery(name) !== undefined;
@@ -169,8 +171,11 @@ export class UsageRecorder implements UsageSink {
   }
 
   #record(call: UsingCall, isDenied: boolean): void {
-    const caller = this.#callerOf(call.token);
-    if (caller === undefined) return this.expiringTokens.noteRefusal(call.token);
+    const sender = this.#callerOf(call.token);
+    if (sender === undefined) return this.expiringTokens.noteRefusal(call.token);
+    // The token of an agent need not read the services whose lookups the agent reports.
+    const isTrusted = call.isReport === true && sender.authorizer?.allowsAny("node", "write");
+    const caller: Caller = isTrusted ? { accessor: sender.accessor } : sender;
     const { accessor, authorizer } = caller;
     const { table, datacenter } = this.#options;
     const agent = this.#agentOf(call.source);
@@ -178,7 +183,7 @@ export class UsageRecorder implements UsageSink {
     let hasRow = false;
     if (isLocal && !isDenied) {
       for (const subject of call.subjects) {
-        if (subject === "") continue;
+        if (subject === "" || (call.isVisit && subject.startsWith(LISTING))) continue;
         this.#noteLostService(call, caller, subject);
         // Only a plain call can renew an existing row. A prepared query can lead to another service
         // each time, and a visit in the web UI has a row of its own.
@@ -188,7 +193,7 @@ export class UsageRecorder implements UsageSink {
         if (isKnown || this.#addSubject(call, caller, agent, subject)) hasRow = true;
       }
     }
-    if (!hasRow) this.#addToken(call, caller, agent);
+    if (!hasRow) this.#addToken(call, sender, agent);
   }
 
   /**
@@ -230,6 +235,11 @@ export class UsageRecorder implements UsageSink {
   #addSubject(call: UsingCall, caller: Caller, agent: string, subject: string): boolean {
     const [kind, name] = kindAndName(subject);
     if (kind === "query") return this.#addQuery(call, caller, agent, name);
+    if (kind === LISTING) {
+      const listing = this.#findListing(caller, name);
+      if (listing !== undefined) this.#add(call, caller.accessor, agent, listing);
+      return listing !== undefined;
+    }
     const found =
       kind === "service" ? this.#findService(caller, name) : this.#findKeys(caller, kind, name);
     if (found !== undefined) this.#add(call, caller.accessor, agent, `${kind} ${found}`);
@@ -240,6 +250,22 @@ export class UsageRecorder implements UsageSink {
   #findService({ authorizer }: Caller, asked: string): string | undefined {
     const name = this.#options.store.view().serviceName(asked) ?? this.lostServices.find(asked);
     return authorizer?.allows("service", asked, "read") === false ? undefined : name;
+  }
+
+  /**
+   * Returns the subject of a listing, unless the caller can have seen nothing in it.
+   *
+   * @param asked the name or the ID of a node; "" for all nodes
+   */
+  #findListing({ authorizer }: Caller, asked: string): string | undefined {
+    const readsServices = authorizer?.allowsAny("service", "read") !== false;
+    if (asked === "") return readsServices ? LISTING : undefined;
+    const node = this.#options.store.view().nodeByNameOrId(asked)?.Node;
+    if (node === undefined) return undefined;
+    // An agent reports the listings of its clients with its own token, which may read no service.
+    return readsServices || authorizer?.allows("node", node, "write")
+      ? listingOfNode(node)
+      : undefined;
   }
 
   #findKeys({ authorizer }: Caller, kind: string, name: string): string | undefined {

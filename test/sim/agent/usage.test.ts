@@ -234,7 +234,7 @@ test("a prepared query uses its service and its stored token", async () => {
     Service: { Service: "web" },
   });
   await fill(server, ["web"]);
-  expect(verdictsOf(await ask(server, "list"))).toMatchObject({ stored: "unused", web: "unused" });
+  expect(verdictsOf(await ask(server, "list"))).toMatchObject({ stored: "unused", web: "unknown" });
   await send(server, "GET /v1/query/q/execute", "");
   expect(verdictsOf(await ask(server, "list"))).toMatchObject({ stored: "used", web: "used" });
 });
@@ -278,7 +278,7 @@ test("says unknown for a period before the record, for a missing name, and for a
   expect(await reasonOf("service/web")).toBe("");
   expect(await reasonOf("service/web?since=40d")).toMatch(/^Records only go back to /);
   expect(await reasonOf("service/none")).toMatch(/^It does not exist/);
-  expect(await reasonOf("service/db")).toMatch(/other clusters/);
+  expect(await reasonOf("service/db")).toMatch(/^The exported-services entry/);
   for (const path of ["list?since=91d", "list?since=x", "list?kind=node", "service/"]) {
     expect((await send(server, `GET /v1/usage/${path}`)).status, path).toBe(400);
   }

@@ -158,12 +158,14 @@ function Summary({ record: { question, name }, usage, period }: SummaryProps) {
   // The servers give the reasons for doubt only with the verdict "unknown". The user's own write or
   // command replaces that verdict by "used".
   const doubt = `Something else may still need it: apps may share your token, and ${question === "service" ? "gateways and peered clusters may be missing from the record" : "the record may be incomplete"}.`;
+  const [used, unused] =
+    question === "service" ? ["Looked up", "Not looked up"] : ["Used", "Not used"];
   const [title, text] = {
     used: [
-      isOnlyOwn ? `All recorded uses ${when} came from your own token.` : `Used ${when}.`,
+      isOnlyOwn ? `All recorded uses ${when} came from your own token.` : `${used} ${when}.`,
       `${isOnlyOwn ? doubt : ""} ${last}`.trim(),
     ],
-    unused: [`Not used ${when}.`, last],
+    unused: [`${unused} ${when}.`, last],
     unknown: [`Usage ${when} is unknown.`, `${verdict.Reason} ${last}`],
   }[state];
 
@@ -218,7 +220,9 @@ function UseTable({ record: { question, name }, report, uses }: UseTableProps) {
 
   const hasToken = agentSettings.hasAcls && question !== "token";
   const hasSubject =
-    question !== "service" && uses.some((use) => question !== "key" || use.Name !== name);
+    question === "service"
+      ? uses.some((use) => use.Kind !== "service")
+      : uses.some((use) => question !== "key" || use.Name !== name);
 
   return (
     <div class="card">

@@ -79,7 +79,7 @@ export function localAgentUnderTest(options: LocalAgentOptions = {}) {
     locality: null,
   };
   const { services, runners, antiEntropy, proxySettings, tokenWatch } = createRegistrations({
- localLookups: new LocalLookups(),
+    localLookups: new LocalLookups(),
     memory: testMemory(),
     platform,
     logger: noLogger,

@@ -261,7 +261,7 @@ test("a stopped sidecar of a service in maintenance mode is not critical", () =>
   });
 });
 
-test("tokens that were replicated at the same index do not hide the worst of them", () => {
+test("tokens that were replicated at the same index are all named, the worst first", () => {
   const token = (AccessorID: string, days: number, lifetimeDays: number) => ({
     CreateIndex: 7,
     AccessorID,
@@ -273,6 +273,6 @@ test("tokens that were replicated at the same index do not hide the worst of the
   const Servers = ["s1", "s2"].map((Name) => ({ Name, Error: "", DataDir: "", ExpiringTokens }));
   const topic = judge({ reports: fact({ Servers }) }).topics.find(({ Name }) => Name === "Tokens");
   expect(topic?.Problems.map(({ Status, Text }) => `${Status} ${Text}`)).toEqual([
-    "critical Token b expires in 12 hours",
+    "critical Token b expires in 12 hours. Token a expires in 2 hours. Token c expires in 9 days",
   ]);
 });

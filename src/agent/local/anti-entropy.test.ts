@@ -287,7 +287,7 @@ function underTest(
   agentToken = "",
 ): AntiEntropy {
   return new AntiEntropy({
- localLookups: new LocalLookups(),
+    localLookups: new LocalLookups(),
     platform,
     logger: noLogger,
     delegate,

@@ -40,9 +40,14 @@ import { collectingUnknownFields } from "./unknown-fields.ts";
 
 export type { Codec } from "../../encoding/msgpack/index.ts";
 
+/** The schema of each codec, by which tests find the methods that can return a kind of record. */
+export const schemasOfCodecs = new WeakMap<object, TSchema>();
+
 /** Returns the codec of a schema. */
 export function msgpackCodec<T extends TSchema>(schema: T): Codec<Static<T>> {
-  return lazyCodec(() => wireSchema(schema)) as Codec<Static<T>>;
+  const codec = lazyCodec(() => wireSchema(schema)) as Codec<Static<T>>;
+  schemasOfCodecs.set(codec, schema);
+  return codec;
 }
 
 /**

@@ -116,7 +116,12 @@ const FEDERATED = { hasOtherDatacenters: true };
 
 test.each<[question: UsageRequest["Question"], name: string, verdict: string, cluster: Cluster]>([
   ["service", "web", "unknown: Listings and local lookups were not", { listingsSinceMs: NOW_MS }],
-  ["service", "web", "unknown: A caller on n1 .* all services", { rows: [{ subject: "other listing" }] }],
+  [
+    "service",
+    "web",
+    "unknown: A caller on n1 .* all services",
+    { rows: [{ subject: "other listing" }] },
+  ],
   ["service", "web", "unknown: .* agent of Consul", { rows: [{ subject: "listing n1" }] }],
   ["service", "web", "unused", { rows: [{ subject: "other key" }] }],
   ["service", "WEB", "used", { rows: [{ subject: "service web" }] }],

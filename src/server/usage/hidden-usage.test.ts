@@ -152,7 +152,6 @@ function reportsOf(
       servers,
       gaps: [],
       listingsSinceMs: 0, recordedSinceMs: 0,
-      listingsSinceMs: 0,
       nowMs: NOW_MS,
       hasOtherDatacenters: false,
       requiresKeyList,
@@ -207,7 +206,7 @@ test("a policy without tokens is unknown if there are other datacenters", () => 
   const query = { Datacenter: "", Question: "policy", Name: ID, Kinds: null, PeriodMs: 1 } as const;
   const verdicts = [false, true].map((hasOtherDatacenters) => {
     const sources = { table: new UsageTable(), servers: [], gaps: [], hasOtherDatacenters };
-    const times = { recordedSinceMs: 0, nowMs: NOW_MS };
+    const times = { listingsSinceMs: 0, recordedSinceMs: 0, nowMs: NOW_MS };
     const access = { requiresKeyList: false, authorizerOf: () => undefined };
     const view = () => store.view();
     const steps = buildReport(query, { ...sources, ...times, ...access, view }, undefined);

@@ -70,5 +70,7 @@ test("keeps 2,000 runs, and begins the record after the dropped ones", () => {
 
 test("listings are recorded from the end of the last run that has not recorded them", () => {
   const current = { ...run("new", 50), hasListings: true };
-  expect([runsOf(current), runsOf(run("old", 1, "saved"), current)].map((runs) => runs.listingsSinceMs)).toEqual([0, 50]);
+  expect(
+    [runsOf(current), runsOf(run("old", 1, "saved"), current)].map((runs) => runs.listingsSinceMs),
+  ).toEqual([0, 50]);
 });

@@ -5,18 +5,10 @@
 import { readFileSync } from "node:fs";
 import { glob } from "node:fs/promises";
 import protobuf from "protobufjs";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { ROUTES } from "../../../src/http/routes/routes.ts";
-import type * as MsgpackCodec from "../../../src/model/schema/msgpack-codec.ts";
+import { schemasOfCodecs } from "../../../src/model/schema/msgpack-codec.ts";
 import { METHODS } from "../../../src/rpc/methods/table.ts";
-
-// The codec of a reply does not otherwise tell its schema.
-vi.mock("../../../src/model/schema/msgpack-codec.ts", async (importOriginal) => {
-  const original = await importOriginal<typeof MsgpackCodec>();
-  const msgpackCodec: typeof original.msgpackCodec = (schema) =>
-    Object.assign(original.msgpackCodec(schema), { schema });
-  return { ...original, msgpackCodec };
-});
 
 /** Returns whether a schema contains a service instance, or the check of one. */
 function hasInstance(value: unknown, seen = new Set<unknown>()): boolean {
@@ -45,7 +37,7 @@ test("each route that returns instances, or reads the catalog, declares its serv
 
 test("each RPC method that returns instances, or reads the catalog, declares its services", () => {
   const schemaOf = ({ reply }: { reply: { codec: object } }): unknown =>
-    (reply.codec as { schema?: unknown }).schema;
+    schemasOfCodecs.get(reply.codec);
   expect(hasInstance(schemaOf(METHODS["Internal.NodeDump"]))).toBe(true);
 
   const undeclared = Object.entries(METHODS).filter(([name, method]) => {

@@ -84,7 +84,9 @@ test("a client agent reports a local lookup after an outage of the servers", asy
 });
 
 test("notifications and the checks of external nodes leave a service unused", async () => {
-  await using server = await startTestAgent('notify { receiver "ops" { url = "http://127.0.0.1:9/" } }');
+  await using server = await startTestAgent(
+    'notify { receiver "ops" { url = "http://127.0.0.1:9/" } }',
+  );
   await send(server, "PUT /v1/catalog/register", {
     Node: "x",
     Address: "10.0.8.1",

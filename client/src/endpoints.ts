@@ -6829,7 +6829,7 @@ export interface UsageEdge {
 export interface UsageReport {
   /** Whether each record is in use. A report on one service, key, token or policy has one verdict, `/v1/usage/list` has a verdict for each record, and `/v1/usage/graph` has none. */
   readonly Verdicts: readonly UsageVerdict[] | null;
-  /** The nodes and tokens that used the service, key, token or policy during the period, most recent first. Each item aggregates calls with the same node, token and name. Empty for `/v1/usage/list` and `/v1/usage/graph`. */
+  /** The nodes and tokens that used the service, key, token or policy during the period, most recent first. Each item aggregates calls with the same node, token and name. For a service without lookups, the items are the listings that could have returned it. Empty for `/v1/usage/list` and `/v1/usage/graph`. */
   readonly Uses: readonly Use[] | null;
   /** For `/v1/usage/graph`, one item per caller and service it looked up during the period. Empty for other endpoints. */
   readonly Edges: readonly UsageEdge[] | null;
@@ -6865,9 +6865,9 @@ export interface UsageVerdict {
 }
 
 export interface Use {
-  /** What the calls accessed: a `service`, a `key` or a prepared `query`. Empty for all other calls, or if `Name` is hidden. */
+  /** What the calls accessed: a `service`, a `key`, a prepared `query` or a `listing` of services. Empty for all other calls, or if `Name` is hidden. */
   readonly Kind: string;
-  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. Shows `(others)` if a server merged several names to save memory, `(deleted)` if it merged short-lived names that no longer exist, and `(hidden)` if your token can't read the record. */
+  /** The name of the service or prepared query, or the first two segments of the keys, such as `app/config/`. For a listing, the node whose services were listed, or empty for all nodes. Shows `(others)` if a server merged several names to save memory, `(deleted)` if it merged short-lived names that no longer exist, and `(hidden)` if your token can't read the record. */
   readonly Name: string;
   /** True if the calls covered all keys starting with `Name`, as in a `?recurse` read. */
   readonly IsPrefix: boolean;

@@ -2,8 +2,7 @@
  * Each route and method that can return a service declares that, so that `rollcall usage` counts
  * its calls. The compiler checks the same for the kinds of DNS lookups, in `src/dns/handler.ts`.
  */
-import { readFileSync } from "node:fs";
-import { glob } from "node:fs/promises";
+import { readdirSync, readFileSync } from "node:fs";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import { ROUTES } from "../../../src/http/routes/routes.ts";
@@ -57,7 +56,7 @@ const GRPC_METHODS = {
   StreamResources: "It sends only services that an exported-services entry names.",
 };
 
-test("each gRPC method that returns a service is accounted for", async () => {
+test("each gRPC method that returns a service is accounted for", () => {
   const hasService = (type: protobuf.ReflectionObject | null, seen: Set<unknown>): boolean => {
     if (!(type instanceof protobuf.Type) || seen.has(type)) return false;
     seen.add(type);
@@ -73,8 +72,9 @@ test("each gRPC method that returns a service is accounted for", async () => {
   };
 
   const found: string[] = [];
-  for await (const path of glob("src/**/*.proto")) {
-    const { root } = protobuf.parse(readFileSync(path, "utf8"));
+  const paths = readdirSync("src", { recursive: true, encoding: "utf8" });
+  for (const path of paths.filter((one) => one.endsWith(".proto"))) {
+    const { root } = protobuf.parse(readFileSync(`src/${path}`, "utf8"));
     const methods = methodsOf(root.resolveAll());
     found.push(
       ...methods.flatMap((one) =>

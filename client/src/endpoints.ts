@@ -6228,6 +6228,10 @@ export interface ServiceState {
   readonly Unchecked?: number;
   /** Why a settings rollout has failed, is rejected or is blocked, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
   readonly RolloutProblem?: string;
+  /** The index of a recent change to the settings of a failing instance, from its `run-change` metadata. */
+  readonly RecentChange?: string;
+  /** Why an instance can't save its state file, from its `run-unsaved` metadata. */
+  readonly Unsaved?: string;
   /** How an app that keeps crashing under `rollcall run` last ended, from an instance's `run-crashes` metadata. It is also set while the app is healthy between crashes. */
   readonly Crashes?: string;
 }

@@ -203,7 +203,7 @@ export class Instance implements Disposable {
     try {
       if (isRestart) await requireFreePort(this.#options, PORT_RELEASE_MS);
       if (signal.aborted) return;
-      if (prefixes.length > 0) log(`Starting the app with settings ${settings.version}`);
+      if (prefixes.length > 0) log(`Starting the app with settings ${settings.revision}`);
       process = await app.start(settings);
     } catch (error) {
       if (signal.aborted) return;
@@ -215,7 +215,6 @@ export class Instance implements Disposable {
     this.#standIn = probe?.hasStandIn && new StandIn(this.#run, this.#file, this.#options);
     this.#withdrawal = this.#addressProblem = undefined;
     this.#loggedHealth = "unknown";
-    if (prefixes.length > 0) this.publish({ [RUN_META.version]: settings.version });
   }
 
   /** Whether the probes alone can show the health of the app, and have shown it to be healthy. */
@@ -287,7 +286,11 @@ export class Instance implements Disposable {
     const ageMs = run?.ageMs ?? 0;
     const isLoop = !this.#withdrawal && isCrashLoop(this.#crashes, ageMs, this.#options.settleMs);
     const crashes = isLoop ? describeCrashes(this.#crashes) : undefined;
-    const meta = { ...this.#meta, [RUN_META.crashes]: crashes };
+    const meta = {
+      ...this.#meta,
+      [RUN_META.crashes]: crashes,
+      [RUN_META.unsaved]: this.#file.problem,
+    };
     const { trial, good } = this.#file.state.progress;
     const isUnproven = run?.hasPassed === false && trial?.hasPassed === false && good !== undefined;
     const common = { meta, standIn: this.#standIn?.target, isUnproven };

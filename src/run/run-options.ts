@@ -69,6 +69,8 @@ export interface App {
   whyIgnored(name: string): string | undefined;
   /** Returns why the app must not get these settings. The reason is public, so it has no values. */
   validate(settings: Settings): string | undefined;
+  /** Takes the disk space that a start with any of these settings needs, or rejects. */
+  prepare?(candidates: readonly Settings[]): Promise<void>;
   /** @throws {RunError} if the app cannot be started at all. The message follows a colon. */
   start(settings: Settings): Promise<AppProcess>;
 }

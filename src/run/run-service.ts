@@ -19,7 +19,7 @@ import { StateFile } from "./state-file.ts";
 export async function runService(given: RunOptions): Promise<AppEnd | undefined> {
   // This comes first, because the port's owner may be an instance with the same ID.
   await requireFreePort(given);
-  const file = new StateFile(given);
+  await using file = new StateFile(given);
   await file.load();
 
   const exited = new AbortController();

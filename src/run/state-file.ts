@@ -9,6 +9,7 @@ import { formatPrefixes } from "../status/index.ts";
 import type { Crash } from "./crashes.ts";
 import type { Origin } from "./rollout/origin.ts";
 import type { Progress } from "./rollout/progress.ts";
+import { UNKNOWN_REVISION } from "./rollout/rules.ts";
 import type { RunOptions } from "./run-options.ts";
 
 /** A hung disk may delay the app by this much, and no more. */
@@ -118,7 +119,8 @@ function decode(bytes: Uint8Array): Stored {
     const values = pairs.map(
       ([name, text]) => [name, Buffer.from(String(text), "base64")] as const,
     );
-    Object.assign(settings, { values: new Map(values) });
+    const revision = settings.revision || UNKNOWN_REVISION;
+    Object.assign(settings, { revision, values: new Map(values) });
   }
   return stored;
 }

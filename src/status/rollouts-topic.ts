@@ -38,6 +38,36 @@ export function judgeRollouts({ catalog, leader }: Facts): Findings {
   };
 }
 
+/**
+ * Returns a function that adds a recent change of the settings to a failing service's problem. A
+ * complete rollout stays, so only an operator can decide whether it is the cause.
+ */
+export function recentChanges(services: readonly ServiceState[]): (found: Problem) => Problem {
+  // Any instance can publish any text, and an operator may paste the command.
+  const changed = services.filter(({ RecentChange = "" }) => /^\d+$/.test(RecentChange));
+  const indexes = new Map(changed.map(({ Name, RecentChange }) => [Name, RecentChange]));
+
+  return (found) => {
+    const index = indexes.get(found.Service ?? "");
+    if (index === undefined || found.IsPlanned) return found;
+    const hint = `Its settings changed recently, at index ${index}. To revert: rollcall undo ${index}`;
+    const extend = (text: string): string => `${text.replace(/\.$/, "")}. ${hint}`;
+    const { Text, TextWithoutOutput: short } = found;
+    return { ...found, Text: extend(Text), ...(short && { TextWithoutOutput: extend(short) }) };
+  };
+}
+
+/** Returns a warning for each service that might not start during an outage. */
+export const unsavedProblemsOf = (services: readonly ServiceState[]): Problem[] =>
+  services.flatMap(({ Name: Service, Unsaved }) => {
+    if (!Unsaved) return [];
+    const start = `${Service}: an instance cannot save its state`;
+    const text = `${start}: ${Unsaved.replaceAll(/\s+/g, " ")}`;
+    const runbook = `${RUNBOOK}#an-instance-cannot-save-its-state`;
+    const found = problem(`services:unsaved/${Service}`, "warning", text, runbook);
+    return { ...found, Service, TextWithoutOutput: start };
+  });
+
 /** @param reported such as "rejected by orders-8080 on web-1: exit status 3", or any other text */
 function problemOf(Service: string, reported: string): Problem {
   const line = reported.replaceAll(/\s+/g, " ");

@@ -9,7 +9,7 @@ import {
   runMetadataOf,
   type ProblemKind,
 } from "./run-metadata.ts";
-import { isSettingName, settingsOf, type Folder } from "./settings-version.ts";
+import { settingKeysOf, settingsOf, type Folder, type Valued } from "./settings-version.ts";
 import { isMaintenanceCheck, isUnreachable } from "./status.ts";
 
 /** The key prefixes from which an instance reads its settings, each with a final slash. */
@@ -45,21 +45,13 @@ export function readersFilter(
 }
 
 /** Returns the version that an instance without `-env` computes from these keys. */
-export function unfilteredVersionOf(
-  folders: readonly Folder<Readonly<{ Key: string; Value: Uint8Array | null }>>[],
-): string {
-  const pairs = folders.flatMap(({ prefix, entries }) =>
-    entries
-      .filter(({ Key, Value }) => !Key.endsWith("/") || (Value?.length ?? 0) > 0)
-      .map(({ Key, Value }) => [Key.slice(prefix.length), Value ?? new Uint8Array()] as const),
-  );
-  return settingsOf(pairs.filter(([name]) => isSettingName(name))).version;
-}
+export const unfilteredVersionOf = (folders: readonly Folder<Valued>[]): string =>
+  settingsOf(settingKeysOf(folders).map(({ name, value }) => [name, value])).version;
 
 export interface RolloutInstance {
   readonly node: string;
   readonly id: string;
-  /** The version that the instance runs; "" while it starts. */
+  /** The revision of the settings that the instance runs; "" while it starts. */
   readonly version: string;
   /** Whether the instance has applied the current revision, and tries no other settings. */
   readonly isCurrent: boolean;

@@ -11,7 +11,7 @@ import { CRASHES_META } from "./process-checks.ts";
 export const RUN_META = {
   /** The key prefixes of the settings, in their order; see `formatPrefixes`. */
   prefixes: "run-config",
-  /** The version of the settings that the app runs. It is absent until the app has started. */
+  /** The `revision` of the settings that the app runs. It is absent until the app starts. */
   version: "run-version",
   /** `REVISION NONCE` while the instance claims a turn, or tries new settings. */
   trying: "run-trying",
@@ -19,6 +19,8 @@ export const RUN_META = {
   result: "run-result",
   /** Why the rollout doesn't proceed; see `formatProblem`. It is absent otherwise. */
   problem: "run-problem",
+  /** The index of the change that brought the running settings, while they are on probation. */
+  change: "run-change",
   /** Why the instance can't save its state file, for as long as that lasts. */
   unsaved: "run-unsaved",
   /** The process check's last crash report, for as long as the app keeps crashing. */

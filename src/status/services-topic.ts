@@ -1,6 +1,6 @@
 /**
  * The `Services` topic of `rollcall status`. Each service has at most one problem with its health,
- * and one with its token.
+ * one with its token, and one with its state files.
  */
 import type { CatalogSummary } from "@rollcall/client";
 import { currentOverview, lossesOf } from "./current-overview.ts";
@@ -18,6 +18,7 @@ import {
 } from "./findings.ts";
 import { deniedTexts, unsyncedTexts } from "./member-faults.ts";
 import { FAULT_RUNBOOKS, faultsOf } from "./members-topic.ts";
+import { recentChanges, unsavedProblemsOf } from "./rollouts-topic.ts";
 import {
   isProblem,
   overviewOf,
@@ -52,12 +53,17 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
     judgeExpectation(name, healthOf(name), least),
   );
   const missedNames = new Set(missed.map(({ Service }) => Service));
+  const withChange = recentChanges(catalog.value.Services ?? []);
   const problems = [
-    ...missed,
+    ...missed.map(withChange),
     ...judgeLosses(facts).filter(
       ({ Service = "" }) => !missedNames.has(Service) && healthOf(Service) === undefined,
     ),
-    ...impaired.filter(({ name }) => !missedNames.has(name)).flatMap(judgeService),
+    ...impaired
+      .filter(({ name }) => !missedNames.has(name))
+      .flatMap(judgeService)
+      .map(withChange),
+    ...unsavedProblemsOf(catalog.value.Services ?? []),
     ...judgeDeniedTokens(facts),
   ];
   const affectedCount = new Set(problems.map(({ Service }) => Service)).size;
@@ -75,6 +81,7 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
         const isBlind = facts.members.error !== undefined || facts.members.isPartial;
         return isBlind ? UNKNOWN : resolved(`${name}: no agent reports a denied token`);
       }
+      if (id.startsWith("services:unsaved/")) return resolved(`${name}: no state is unsaved`);
       if (!id.startsWith("services/")) return undefined;
       const health = healthOf(name);
       if (health?.counts.restarting) return UNKNOWN;

@@ -62,6 +62,12 @@ export class ChildApp implements App, Disposable {
     return delivery.validate(settings);
   }
 
+  async prepare(candidates: readonly Settings[]): Promise<void> {
+    const { delivery } = this.#options;
+    const valid = candidates.filter((settings) => this.validate(settings) === undefined);
+    if (delivery instanceof SettingsDirectory) await delivery.prepare(valid);
+  }
+
   async start(settings: Settings): Promise<AppProcess> {
     const { argv, delivery, checkCommand: line, socketCount, stopSignal, log } = this.#options;
     // Saved settings may come from other flags, and Node's error for a bad value would quote it.

@@ -83,7 +83,10 @@ describe("a settings directory", () => {
     const platform = simPlatform({ seed: 1 });
     const open = (instanceId = "one") =>
       new SettingsDirectory(platform, { path: "/d", instanceId });
-    const list = async () => (await platform.disk.list("/d"))?.map((it) => `${it.kind} ${it.name}`);
+    const list = async () =>
+      (await platform.disk.list("/d"))
+        ?.filter(({ name }) => name !== "..rollcall-run")
+        .map((it) => `${it.kind} ${it.name}`);
     return { disk: platform.disk, open, list };
   }
 
@@ -117,6 +120,35 @@ describe("a settings directory", () => {
 
     await open().write(settings({ a: "1", b: "2" }));
     expect(String(Buffer.from((await disk.read("/d/b")) ?? []))).toBe("2");
+  });
+
+  test("switches between prepared settings in both directions without any space", async () => {
+    const { disk, open, list } = setUp();
+    const [old, next] = [settings({ "db/url": "1", b: "2" }), settings({ db: "3", b: "longer" })];
+    await open().write(old);
+    await open().prepare([old, next]);
+    const makeDirectory = disk.makeDirectory.bind(disk);
+    disk.capacityBytes = 0;
+    disk.makeDirectory = async (path) => {
+      if ((await disk.list(path)) === undefined) throw new Error("no space left");
+      await makeDirectory(path);
+    };
+
+    for (const one of [next, old, next, old]) {
+      await open().write(one);
+      for (const [name, value] of one.values) {
+        expect(await disk.read(`/d/${name}`)).toEqual(new Uint8Array(value));
+      }
+    }
+    expect(await list()).toEqual(["file .rollcall-run", "file b", "directory db"]);
+  });
+
+  test("deletes the stored values of settings that are no longer needed", async () => {
+    const { disk, open } = setUp();
+    await open().write(settings({ "db/password": "leaked" }));
+    await open().write(settings({ password: "new" }));
+    await open().prepare([settings({ password: "new" })]);
+    expect(await disk.list("/d/..rollcall-run")).toEqual([]);
   });
 
   test("must not have other files at first", async () => {

@@ -80,6 +80,21 @@ const ServiceState = struct("ServiceState", {
       }),
     ),
   ),
+  RecentChange: extension(
+    omitEmpty(
+      text({
+        description:
+          "The index of a recent change to the settings of a failing instance, from its `run-change` metadata.",
+      }),
+    ),
+  ),
+  Unsaved: extension(
+    omitEmpty(
+      text({
+        description: "Why an instance can't save its state file, from its `run-unsaved` metadata.",
+      }),
+    ),
+  ),
   Crashes: extension(
     omitEmpty(
       text({
@@ -217,6 +232,8 @@ export class CatalogSummarizer {
       const status = worseOf(nodeStatus, own);
       service[status] += 1;
       if (status !== "Maintenance") service.Crashes ||= crashes;
+      if (isFailing(own)) service.RecentChange ||= instance.Meta?.["run-change"] ?? "";
+      service.Unsaved ||= instance.Meta?.["run-unsaved"] ?? "";
       if (isFailing(status) && !isFailing(own)) service.ByNode += 1;
     });
     this.#nodes.push(nodeState(node, isUnreachable ? "unreachable" : NODE_STATUSES[nodeStatus]));
@@ -319,6 +336,8 @@ type MutableServiceState = Record<InstanceStatus | "ByNode", number> & {
   readonly ProxyFor: Set<string>;
   readonly ExternalSources: Set<string>;
   RolloutProblem: string;
+  RecentChange: string;
+  Unsaved: string;
   Crashes: string;
 };
 const newService = (Name: string, Kind: string): MutableServiceState => ({
@@ -334,6 +353,8 @@ const newService = (Name: string, Kind: string): MutableServiceState => ({
   Passing: 0,
   Unchecked: 0,
   RolloutProblem: "",
+  RecentChange: "",
+  Unsaved: "",
   Crashes: "",
 });
 

@@ -2,7 +2,14 @@
 import type { DirEntry } from "../../model/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { backoffMs, followQuery } from "../../platform/index.ts";
-import { isSettingName, revisionOf, settingsOf, type Folder } from "../../status/index.ts";
+import {
+  RETRY_KEY,
+  revisionOf,
+  revisionOfKeys,
+  settingKeysOf,
+  settingsOf,
+  type Folder,
+} from "../../status/index.ts";
 import { lacksPermission, parseResponse, type AgentApi } from "../agent-api.ts";
 import { RunError, type App, type RunOptions } from "../run-options.ts";
 import { Warning } from "../warning.ts";
@@ -25,8 +32,11 @@ const READ_GAP_MS = 200;
 const RETRY_MAX_MS = 4000;
 const URGENT_RETRY_MAX_MS = 1000;
 
-/** The entries under a prefix, or why the instance can't have them. */
-type Content = Folder<DirEntry> | string;
+/** The entries under a prefix, with the index of their last change. */
+type Listing = Folder<DirEntry> & Readonly<{ index: number }>;
+
+/** A listing, or why the instance can't have it. */
+type Content = Listing | string;
 
 interface Follower {
   readonly api: AgentApi;
@@ -46,8 +56,7 @@ export function followKeys(follower: Follower, options: RunOptions): void {
     if (contents.includes(undefined)) return;
 
     const keys =
-      contents.find((one) => typeof one === "string") ??
-      keysOf(contents as Folder<DirEntry>[], app);
+      contents.find((one) => typeof one === "string") ?? keysOf(contents as Listing[], app);
     if (typeof keys === "string") {
       warning.raise(`ignoring the keys: ${keys}`);
       return follower.onInput({ kind: "unreadable-keys", reason: keys });
@@ -125,45 +134,46 @@ async function readPrefix(
   if (response.isTooLarge) return { index, content: TOO_LARGE };
   if (response.isPartial) throw lacksPermission(needs);
   if (response.status === 200) {
-    return { index, content: { prefix, entries: parseResponse(response) ?? [] } };
+    return { index, content: { prefix, index, entries: parseResponse(response) ?? [] } };
   }
 
   // An agent doesn't always report hidden keys, but it always refuses to read a single one.
   const single = { path: prefix, query: { stale } };
   await api.within({ needs, timeoutMs, signal }).request("GET /v1/kv/:key", single);
-  return { index, content: { prefix, entries: [] } };
+  return { index, content: { prefix, index, entries: [] } };
 }
 
 /** Returns the settings of all prefixes together, or a problem if they are too large. */
-function keysOf(folders: readonly Folder<DirEntry>[], app: App): Keys | string {
-  const all = folders.flatMap(({ prefix, entries }) =>
-    entries
-      .filter(({ Key, Value }) => !Key.endsWith("/") || (Value?.length ?? 0) > 0)
-      .map(({ Key, Value }) => ({
-        key: Key,
-        name: Key.slice(prefix.length),
-        value: Value ?? new Uint8Array(),
-      }))
-      .filter(({ name }) => isSettingName(name)),
-  );
+function keysOf(folders: readonly Listing[], app: App): Keys | string {
+  const all = settingKeysOf(folders);
   const sizes = all.map(({ name, value }) => name.length + value.length);
   if (sizes.reduce((sum, size) => sum + size, 0) > KEYS_MAX_BYTES) return TOO_LARGE;
 
-  const winners = new Map(all.map(({ name, key }) => [name, key]));
+  const winners = new Map(all.map(({ name, entry }) => [name, entry.Key]));
   const notes: string[] = [];
-  const pairs: [string, Uint8Array][] = [];
-  for (const { key, name, value } of all) {
+  const used = all.filter(({ name, entry: { Key } }) => {
     const winner = winners.get(name);
-    const reason = winner === key ? app.whyIgnored(name) : `${winner} overrides it`;
-    if (reason === undefined) pairs.push([name, value]);
-    else notes.push(`${key} doesn't reach the app, because ${reason}`);
-  }
+    const reason = winner === Key ? app.whyIgnored(name) : `${winner} overrides it`;
+    if (reason !== undefined) notes.push(`${Key} doesn't reach the app, because ${reason}`);
+    return reason === undefined;
+  });
 
-  const revision = revisionOf(folders);
-  const settings = settingsOf(pairs);
+  const entries = used.map(({ entry }) => entry);
+  const retries = folders.flatMap((one) =>
+    one.entries.filter(({ Key }) => Key === one.prefix + RETRY_KEY),
+  );
+  const marks = {
+    revision: revisionOf(folders),
+    attempt: revisionOfKeys([...entries, ...retries]),
+    writeIndex: entries.reduce((max, { ModifyIndex }) => Math.max(max, Number(ModifyIndex)), 0),
+    listIndex: Math.max(...folders.map(({ index }) => index)),
+  };
+
+  const pairs = used.map(({ name, value }) => [name, value] as const);
+  const settings = settingsOf(pairs, revisionOfKeys(entries));
   const names = folders.map(({ prefix }) => prefix).join(" or ");
   const problem =
     pairs.length === 0 ? (notes[0] ?? `there are no keys under ${names}`) : app.validate(settings);
-  if (problem !== undefined) return { revision, settings: undefined, note: problem };
-  return { revision, settings, note: notes.join("; ") };
+  if (problem !== undefined) return { ...marks, settings: undefined, note: problem };
+  return { ...marks, settings, note: notes.join("; ") };
 }

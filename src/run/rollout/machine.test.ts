@@ -12,13 +12,15 @@ const PEER: Peer = {
   isHealthy: true,
   isServing: true,
   isNodeFailed: false,
+  version: undefined,
   trying: undefined,
   result: undefined,
 };
+const ON_A = { version: "rA" };
 const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false, ageMs: 0 };
 
 /** Settings whose version is their name. */
-const settings = (version: string) => ({ ...settingsOf([]), version });
+const settings = (version: string) => ({ ...settingsOf([], `r${version}`), version });
 const SAVED: Progress = { good: settings("A"), running: settings("A") };
 
 const running = (more: Partial<RunningApp> = {}): RunningApp => ({
@@ -149,7 +151,8 @@ describe("a starting instance", () => {
     first.tick(1, running());
     first.machine.noteOrderlyStop();
     const s = script(first.machine.progress);
-    expect([s.keys("B"), s.tick(1, ENDED)]).toEqual(["launch B", "launch A"]);
+    expect([s.keys("B"), s.tick(1, ENDED)]).toEqual(["launch B", "read-catalog"]);
+    expect(s.catalog([ON_A])).toBe("launch A");
   });
 });
 
@@ -281,11 +284,8 @@ describe("a trial", () => {
     s.tick(1, running());
     s.keys("C");
     claim(s);
-    expect([s.catalog(), s.tick(1, ENDED), s.tick(1, ENDED)]).toEqual([
-      "launch C",
-      "launch B",
-      "launch A",
-    ]);
+    expect([s.catalog(), s.tick(1, ENDED)]).toEqual(["launch C", "launch B"]);
+    expect([s.tick(1, ENDED), s.catalog([ON_A])]).toEqual(["read-catalog", "launch A"]);
   });
 
   test("of a failing instance needs no turn, and its failure is no evidence", () => {
@@ -296,7 +296,7 @@ describe("a trial", () => {
       "read-catalog",
     ]);
     expect([s.catalog(), s.tick(1, ENDED)]).toEqual(["launch B", "launch A"]);
-    expect(s.machine.published).toEqual({});
+    expect(s.machine.published).toEqual(ON_A);
   });
 });
 
@@ -336,7 +336,7 @@ describe("a peer's result or claim", () => {
     waiting.tick(1000);
     waiting.catalog([FAILED]);
     const problem = { kind: "failed", culprit: "peer", reason: "why" };
-    expect(waiting.machine.published).toEqual({ problem });
+    expect(waiting.machine.published).toEqual({ ...ON_A, problem });
 
     const second = inTurn();
     second.tick(1, ENDED);
@@ -381,55 +381,56 @@ test("an instance without peers looks for one every five seconds", () => {
   expect([s.tick(4999), s.tick(1)]).toEqual(["", "read-catalog"]);
 });
 
-describe("a healthy app that exits with 0", () => {
-  const finished = (ageMs: number): AppStatus => ({ ...ENDED, isFinished: true, ageMs });
-
-  test("completes its probation after ten minutes, even if no tick has seen that age", () => {
+describe("during probation", () => {
+  function onProbation(): Script {
     const s = inTurn();
-    s.tick(10_000, running());
-    s.tick(589_500, running({ ageMs: 599_500 }));
-    expect(s.tick(500, finished(600_000))).toBe("exit");
+    s.tick(1, running());
+    return s;
+  }
+
+  describe.each<[string, Partial<Peer>, boolean]>([
+    ["is healthy with the earlier settings", ON_A, true],
+    ["is healthy with them under 3.0.0", { version: "A" }, true],
+    ["is failing with them", { ...ON_A, isHealthy: false }, false],
+    ["is healthy with the new ones", { version: "rB" }, false],
+    ["has no settings", {}, false],
+  ])("with a peer that %s", (_, peer, goesBack) => {
+    const [outcome, result] = goesBack
+      ? ["goes back", "failed"]
+      : ["keeps its settings", "applied"];
+
+    test.each<[string, AppStatus, string]>([
+      ["fails", failing(30_000), ""],
+      ["crashes", ENDED, "exit"],
+    ])(`an app that %s ${outcome}`, (_name, app, otherwise) => {
+      const s = onProbation();
+      expect(s.tick(30_000, app)).toBe("read-catalog");
+      expect(s.catalog([peer])).toBe(goesBack ? "launch A" : otherwise);
+      expect(s.machine.published.result?.outcome).toBe(result);
+    });
+
+    test(`a wrapper that was killed ${outcome}`, () => {
+      const s = script(onProbation().machine.progress);
+      expect(s.keys("B")).toBe("read-catalog");
+      expect(s.catalog([peer])).toBe(goesBack ? "launch A" : "launch B");
+    });
+  });
+
+  test("a wrapper that was killed keeps its settings if the catalog is silent", () => {
+    const s = script(onProbation().machine.progress);
+    expect([s.tick(0), s.tick(1999), s.tick(1)]).toEqual(["read-catalog", "", "launch B"]);
+  });
+
+  test("a healthy exit with 0 is no failure, and completes the probation", () => {
+    const s = onProbation();
+    expect(s.tick(1, { ...ENDED, isFinished: true })).toBe("exit");
     expect(s.machine.progress).toMatchObject({ good: settings("B"), trial: undefined });
-  });
-
-  test("is short-lived only until it exits after ten minutes", () => {
-    const isShortLivedAfter = (ageMs: number) => {
-      const s = script({ ...SAVED, isShortLived: true });
-      s.keys("A");
-      s.tick(ageMs, finished(ageMs));
-      return s.machine.progress.isShortLived;
-    };
-    expect([599_999, 600_000].map(isShortLivedAfter)).toEqual([true, undefined]);
-  });
-
-  test("applies the settings that it has rejected, once it turns out to be short-lived", () => {
-    const s = inTurn();
-    const finishWithB = () => (s.tick(10_000, running()), s.tick(290_000, finished(300_000)));
-    expect(finishWithB()).toBe("launch A");
-    claim(s, 60_001);
-    expect([s.catalog(), finishWithB()]).toEqual(["launch B", "launch A"]);
-    expect(s.machine.published.result?.outcome).toBe("rejected");
-
-    expect([s.tick(300_000, finished(300_000)), finishWithB()]).toEqual(["launch B", "exit"]);
-    expect(s.machine.progress.good).toEqual(settings("B"));
-    expect(s.machine.published.result?.outcome).toBe("applied");
-  });
-
-  test("causes no write of the state file unless something has changed", () => {
-    const isUnchanged = (saved: Progress, app: AppStatus) => {
-      const s = script(saved);
-      s.keys("A");
-      s.tick(1000, running());
-      const before = s.machine.progress;
-      s.tick(1000, app);
-      return s.machine.progress === before;
-    };
-    expect(isUnchanged(SAVED, running({ ageMs: 600_000 }))).toBe(true);
-    expect(isUnchanged({ ...SAVED, isShortLived: true }, finished(20_000))).toBe(true);
   });
 });
 
-test("a short-lived app that crashes during its probation rolls back", () => {
-  const s = script({ ...SAVED, running: settings("B"), isShortLived: true });
-  expect([s.keys("B"), s.tick(1000, ENDED)]).toEqual(["launch B", "launch A"]);
+test("a healthy app causes no write of the state file unless something has changed", () => {
+  const s = healthy();
+  const before = s.machine.progress;
+  s.tick(1000, running({ ageMs: 600_000 }));
+  expect(s.machine.progress).toBe(before);
 });

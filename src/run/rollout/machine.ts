@@ -28,6 +28,7 @@ const QUIET_MS = 1000;
 const CLAIM_READ_INTERVAL_MS = 250;
 /** How often an instance without peers looks for one, although it wants no turn. */
 const LOOKOUT_INTERVAL_MS = 5000;
+const UNCONFIRMED = "Warning: using the saved settings, which may be outdated, instead of the keys";
 
 type Phase =
   | Readonly<{ name: "starting" | "watching" | "trial" | "ended" }>
@@ -42,6 +43,8 @@ export class RolloutMachine {
   readonly #random: () => number;
   readonly #queue: TurnQueue;
   readonly #isNew: boolean;
+  /** Whether the last wrapper ended abruptly during probation, and no read has judged that yet. */
+  #hasDied: boolean;
   #phase: Phase = { name: "starting" };
   #trying: Claim | undefined;
   /** Whether `#trying` outlasts the trial, because the instance may have died in one before. */
@@ -67,18 +70,26 @@ export class RolloutMachine {
     this.#now = now;
     this.#idleSince = now;
 
-    if (saved.trial !== undefined && saved.good !== undefined) {
-      const { hasPassed } = saved.trial;
-      this.#recordFailure(
-        hasPassed ? "the app ended abruptly with these settings" : "its trial was interrupted",
-      );
+    if (saved.trial?.hasPassed === false && saved.good !== undefined) {
+      this.#recordFailure("its trial was interrupted");
     }
+    this.#hasDied = saved.trial?.hasPassed === true;
   }
 
   get published(): Published {
-    const { target } = this.progress;
-    const result = target?.result && { ...target.result, revision: target.revision };
-    return { trying: this.#trying, result, problem: this.#findProblem() };
+    const { target, running, trial } = this.progress;
+    const isRecent = trial?.hasPassed === true && isSame(running, target?.settings);
+    return {
+      version: this.hasLaunched ? running?.revision : undefined,
+      changeIndex: isRecent ? target?.changeIndex : undefined,
+      trying: this.#trying,
+      result: target?.result && { ...target.result, revision: target.revision },
+      problem: this.#findProblem(),
+    };
+  }
+
+  get hasLaunched(): boolean {
+    return this.#phase.name !== "starting";
   }
 
   /** Whether a failure of the app now would be evidence against new settings. */
@@ -153,6 +164,13 @@ export class RolloutMachine {
    * saved settings. Without any that have been healthy, it always tries.
    */
   #start(read: CatalogRead): void {
+    if (this.#hasDied) {
+      if (read === undefined && !this.#hasWaited) return this.#read();
+      const proven = this.#findProven(read);
+      if (proven) this.#recordFailure("the app ended abruptly with these settings", proven);
+      this.#hasDied = false;
+    }
+
     const { good, running, target } = this.progress;
     const hasAnswer = this.#keysAt !== undefined || this.#unreadableReason !== undefined;
     if (!hasAnswer && !this.#hasWaited) return;
@@ -171,6 +189,7 @@ export class RolloutMachine {
     }
     this.progress = transitions.resumeProbation(this.progress);
     this.#phase = { name: "watching" };
+    if (this.#keysAt === undefined) this.#effects.push({ kind: "log", line: UNCONFIRMED });
     this.#launch(running);
   }
 
@@ -196,30 +215,29 @@ export class RolloutMachine {
   }
 
   #watch(app: PresentApp, read: CatalogRead): void {
-    if (isFinished(app)) {
-      this.progress =
-        app.ageMs < rules.PROBATION_MS
-          ? transitions.finishEarly(this.progress)
-          : transitions.outlastProbation(this.progress);
-    }
-
-    const isFailing = this.#isFailing(app);
-    if (isFailing && this.progress.trial !== undefined) return this.#goBack(app.reason);
-
-    if (isPassing(app) && app.ageMs >= rules.PROBATION_MS) {
-      this.progress = transitions.outlastProbation(this.progress);
-      this.#dropClaim();
+    if (isFinished(app) || (isPassing(app) && app.ageMs >= rules.PROBATION_MS)) {
+      if (this.progress.trial !== undefined)
+        this.progress = transitions.endProbation(this.progress);
+      if (isPassing(app)) this.#dropClaim();
     }
     if (isPassing(app) && app.passingMs >= this.#timings.settleMs) this.#publishApplied();
+
+    const isFailing = this.#isFailing(app);
+    const isSuspect = isFailing && this.progress.trial !== undefined;
+    const proven = isSuspect ? this.#findProven(read) : undefined;
+    if (proven !== undefined) return this.#goBack(app.reason, proven);
 
     const update = this.#dueUpdate;
     if (app.state === "ended") {
       this.#idleSince ??= this.#now;
       if (update !== undefined && this.#tryAtOnce(update, read)) return;
-      if (update === undefined || read !== undefined || this.#hasWaited) this.#exit();
+      if (read !== undefined || this.#hasWaited || (!isSuspect && !update)) this.#exit();
+      else this.#read();
     } else if (isFailing && update !== undefined) {
       this.#queue.noteObstacle(undefined, this.#now);
       if (read !== undefined || this.#now >= this.#queue.readAt) this.#tryAtOnce(update, read);
+    } else if (isSuspect) {
+      this.#readIfDue();
     } else if (isPassing(app) && update !== undefined && this.#mayAskForTurn(update)) {
       this.#askForTurn(update, read);
     } else if (!this.#queue.seesPeers) {
@@ -228,10 +246,17 @@ export class RolloutMachine {
     }
   }
 
+  #findProven(read: CatalogRead): Settings | undefined {
+    const { previous, good, running } = this.progress;
+    const earlier = [previous, good].filter((one) => !isSame(one, running));
+    return read?.view && rules.findProven(read.view, earlier);
+  }
+
   /** Begins a trial without a turn if the rules allow it, or else asks for the read they need. */
-  #tryAtOnce({ revision, settings, failureCount }: Update, read: CatalogRead): boolean {
+  #tryAtOnce(update: Update, read: CatalogRead): boolean {
+    const { revision, peerRevision, settings, failureCount } = update;
     const failingForMs = this.#now - (this.progress.failingSince ?? this.#now);
-    const own = { revision, hasFailed: failureCount > 0, failingForMs };
+    const own = { revision, peerRevision, hasFailed: failureCount > 0, failingForMs };
     const isAllowed = rules.mayTryAtOnce(read?.view, own);
 
     if (isAllowed) this.#beginTrial(settings, false);
@@ -269,24 +294,26 @@ export class RolloutMachine {
   }
 
   #findObstacle(update: Update, view: rules.CatalogView) {
-    const { revision, failureCount, hasPeerFailed } = update;
+    const { revision, peerRevision, failureCount } = update;
     const recentMs = Math.max(rules.OTHER_CLAIMS_MS, turnMsOf(this.#timings));
     const obstacle = rules.findObstacle(view, {
       revision,
+      peerRevision,
       hasFailed: failureCount > 0,
       areKeysRecent: this.#now - (this.#keysAt ?? this.#now) < recentMs,
       isAlone: this.#queue.isAlone(this.#now),
     });
     this.#queue.noteObstacle(obstacle, this.#now);
 
-    if (obstacle !== undefined && obstacle.kind !== "blocked" && !hasPeerFailed) {
-      this.progress = { ...this.progress, target: { ...update, hasPeerFailed: true } };
+    const failed = obstacle?.kind === "blocked" ? undefined : obstacle?.peer?.result?.revision;
+    if (failed !== undefined && failed !== peerRevision) {
+      const target = { ...update, hasPeerFailed: true, peerRevision: failed };
+      this.progress = { ...this.progress, target };
     }
     return obstacle;
   }
 
   #beginTrial(settings: Settings, isTurn: boolean): void {
-    if (this.#phase.name === "starting") this.progress = transitions.keepRunning(this.progress);
     this.progress = transitions.beginTrial(this.progress, settings, isTurn);
     this.#phase = { name: "trial" };
     this.#queue.noteObstacle(undefined, this.#now);
@@ -294,28 +321,28 @@ export class RolloutMachine {
     this.#launch(settings);
   }
 
-  #goBack(reason: string): void {
-    this.#recordFailure(reason);
+  #goBack(reason: string, earlier?: Settings): void {
+    this.#recordFailure(reason, earlier);
     this.#phase = { name: "watching" };
     this.#dropClaim();
     this.#launch(this.progress.running as Settings);
   }
 
-  #recordFailure(reason: string): void {
+  #recordFailure(reason: string, earlier?: Settings): void {
     const { running, trial } = this.progress;
     const failure = { reason, now: this.#now, random: this.#random() };
-    this.progress = transitions.goBack(this.progress, failure);
+    this.progress = transitions.goBack(this.progress, failure, earlier);
     this.#isGoingBack = trial?.counts ?? false;
 
-    const next = `Going back to ${this.progress.running?.version}`;
-    const line = `Warning: settings ${running?.version} failed: ${reason}. ${next}`;
+    const next = `Going back to ${this.progress.running?.revision}`;
+    const line = `Warning: settings ${running?.revision} failed: ${reason}. ${next}`;
     this.#effects.push({ kind: "log", line });
   }
 
   #publishApplied(): void {
     const { target, running } = this.progress;
     if (target?.settings === undefined || !isSame(target.settings, running)) return;
-    if (target.result?.outcome === "applied" && target.result.reason === target.note) return;
+    if (target.result?.outcome === "applied") return;
 
     const result = { outcome: "applied", reason: target.note } as const;
     this.progress = { ...this.progress, target: { ...target, result } };
@@ -336,8 +363,7 @@ export class RolloutMachine {
     const { target, running } = this.progress;
     if (target?.settings === undefined || isSame(target.settings, running)) return undefined;
 
-    const isChanging =
-      this.#phase.name !== "starting" && this.#now < (this.#keysAt ?? 0) + QUIET_MS;
+    const isChanging = this.hasLaunched && this.#now < (this.#keysAt ?? 0) + QUIET_MS;
     return isChanging || this.#now < target.notBefore ? undefined : (target as Update);
   }
 

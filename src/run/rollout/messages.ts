@@ -28,7 +28,7 @@ export type Input =
   /** Time has passed, or the app has changed. */
   | Readonly<{ kind: "tick" }>
   | Readonly<{ kind: "keys"; keys: Keys }>
-  /** The agent responds, but the keys are too large, or the token can't read them all. */
+  /** The keys are too large, the token can't read them all, or the disk can't take them. */
   | Readonly<{ kind: "unreadable-keys"; reason: string }>
   /** The response to `read-catalog`. `view` is undefined if the read has failed. */
   | Readonly<{ kind: "catalog"; view: CatalogView | undefined }>
@@ -53,6 +53,10 @@ export interface Problem {
 
 /** What the instance tells its peers and the operator. */
 export interface Published {
+  /** The revision of the app's settings, once it has been launched. */
+  readonly version: string | undefined;
+  /** The index of the change that brought them, while they are on probation. */
+  readonly changeIndex: number | undefined;
   readonly trying: Claim | undefined;
   readonly result: Result | undefined;
   readonly problem: Problem | undefined;

@@ -9,7 +9,7 @@ import type { RunOptions } from "../run-options.ts";
 const READ_TIMEOUT_MS = 1000;
 const ALIVE = 1;
 
-/** Where an instance has last used its settings. */
+/** Where an instance's settings were last the current keys. */
 export interface Origin {
   readonly datacenter: string;
   /** It is "" if the servers have no ID, as those of Consul don't. */
@@ -45,18 +45,6 @@ export async function readOrigin(
 
   // New servers have no ID before their first election.
   return origins.find(({ datacenter }) => datacenter !== saved?.datacenter || !saved.clusterId);
-}
-
-/**
- * Returns whether saved settings must no longer be used.
- *
- * A cluster that is rebuilt after a disaster has a new ID too, and no keys until its backup is
- * restored, so the saved settings may be the only copy. With the same hostname, only another
- * datacenter counts, and only before the app has started.
- */
-export function isForeign(saved: Origin, present: Origin, hasStarted: boolean): boolean {
-  if (saved.hostname !== present.hostname) return isOtherCluster(saved, present);
-  return saved.datacenter !== present.datacenter && !hasStarted;
 }
 
 export const isOtherCluster = (saved: Origin, present: Origin): boolean =>

@@ -48,6 +48,24 @@ test("attempts are kept only for the same revision with the same settings", () =
   expect(counts).toEqual([1, 0, 0]);
 });
 
+test("attempts survive a new revision that doesn't concern the app", () => {
+  const failed = fail(inTurn(withKeys(HEALTHY, { ...keys("r1", "B"), attempt: "a1" })));
+  const [kept, lost] = ["a1", "a2"].map(
+    (attempt) => withKeys(failed, { ...keys("r2", "B"), attempt }).target,
+  );
+  expect(kept).toEqual({ ...failed.target, revision: "r2" });
+  expect(lost).toMatchObject({ failureCount: 0, notBefore: 0 });
+});
+
+test("the change to undo is the last write or deletion that gave the app other settings", () => {
+  let progress = HEALTHY;
+  const indexAfter = (version: string, writeIndex: number, listIndex: number) => {
+    progress = withKeys(progress, { ...keys(`r${listIndex}`, version), writeIndex, listIndex });
+    return progress.target?.changeIndex;
+  };
+  expect([indexAfter("B", 5, 7), indexAfter("B", 5, 8), indexAfter("C", 5, 9)]).toEqual([5, 5, 9]);
+});
+
 test("invalid keys are rejected without a trial", () => {
   const { target } = withKeys(HEALTHY, { revision: "r1", settings: undefined, note: "empty" });
   expect(target?.result).toEqual({ outcome: "rejected", reason: "empty" });

@@ -3,9 +3,9 @@
  * pure functions that change it. Times are milliseconds since 1970.
  *
  *     target ──trial──► running, on probation ──ten minutes──► good
- *                          │ fails
- *                          ▼
- *                       previous, if that was still on probation ──fails──► good
+ *                │ fails      │ fails while a healthy peer has earlier settings
+ *                ▼            ▼
+ *             previous     that peer's: previous or good
  */
 import type { Result, Settings } from "../../status/index.ts";
 
@@ -21,17 +21,12 @@ export interface Progress {
   readonly running?: Settings | undefined;
   /** The settings that were last healthy for a whole probation, or else the first healthy ones. */
   readonly good?: Settings | undefined;
-  /** What the app ran before its last turn, until the running settings are good. */
+  /** The settings that passed a trial before the running ones, until those are good. */
   readonly previous?: Settings | undefined;
   /** It is set from the start of a trial to the end of the probation. */
   readonly trial?: Trial | undefined;
   readonly target?: Target | undefined;
   readonly failingSince?: number | undefined;
-  /**
-   * Whether the app has exited with 0 within a probation's time with its good settings, and hasn't
-   * run for longer since. Some workers do so after a number of jobs.
-   */
-  readonly isShortLived?: boolean | undefined;
 }
 
 interface Trial {
@@ -48,6 +43,11 @@ interface Trial {
 /** The latest keys that the instance has read. */
 export type Keys = Readonly<{
   revision: string;
+  /** Like `revision`, but without the keys that don't reach the app. Files of 3.0.0 lack it. */
+  attempt?: string;
+  /** The index of the last write to a key that reaches the app, and of any change at all. */
+  writeIndex?: number;
+  listIndex?: number;
   /** It is undefined if the keys are no valid settings. */
   settings: Settings | undefined;
   /** Why the keys are invalid, or else which of them don't reach the app. */
@@ -63,6 +63,10 @@ export interface Target extends Keys {
   readonly notBefore: number;
   /** Whether a peer has reported a failure, which the catalog loses while that peer restarts. */
   readonly hasPeerFailed?: boolean;
+  /** The revision in that report, which a peer that is down can't bring up to date. */
+  readonly peerRevision?: string | undefined;
+  /** The index of the change that led to these settings, for `rollcall undo`. */
+  readonly changeIndex?: number | undefined;
   readonly result?: Omit<Result, "revision"> | undefined;
 }
 
@@ -73,34 +77,42 @@ export const isSame = (a: Settings | undefined, b: Settings | undefined): boolea
 export const areSameKeys = (a: Keys, b: Keys | undefined): boolean =>
   a.revision === b?.revision && isSame(a.settings, b.settings);
 
-/** Takes note of keys. Attempts belong to one revision, so new keys start without any. */
+/** Takes note of keys. Failures and pauses survive only writes that don't concern the app. */
 export function withKeys(progress: Progress, keys: Keys): Progress {
-  const { target: old, trial, running } = progress;
-  const { revision, settings, note } = keys;
-  const isKnown = old !== undefined && areSameKeys(keys, old);
+  const { target: old, trial, running, previous, good } = progress;
+  const { revision, attempt, writeIndex = 0, listIndex, settings, note } = keys;
+  const isUnchanged = old !== undefined && isSame(settings, old.settings);
+  const isKnown =
+    isUnchanged &&
+    (revision === old.revision || (attempt !== undefined && attempt === old.attempt));
   const attempts = isKnown ? old : { failureCount: 0, pauseMs: FIRST_PAUSE_MS, notBefore: 0 };
-  let target: Target = { ...attempts, ...keys };
-  if (settings === undefined) target = { ...target, result: { outcome: "rejected", reason: note } };
 
+  // Other settings without a newer key come from a deletion.
+  const index = writeIndex > (old?.listIndex ?? 0) ? writeIndex : listIndex;
+  let target: Target = { ...attempts, ...keys, changeIndex: isUnchanged ? old.changeIndex : index };
+  if (settings === undefined) target = { ...target, result: { outcome: "rejected", reason: note } };
+  else if (target.result?.outcome === "applied") {
+    target = { ...target, result: { outcome: "applied", reason: note } };
+  }
+
+  // Values that are written again get a new revision, by which all instances must name them.
+  const renamed = (one: Settings | undefined) => (isSame(one, settings) ? settings : one);
   const isOnTrial = trial !== undefined && settings !== undefined && isSame(settings, running);
-  return { ...progress, target, trial: isOnTrial ? { ...trial, revision, counts: true } : trial };
+  return {
+    ...progress,
+    target,
+    trial: isOnTrial ? { ...trial, revision, counts: trial.counts || !isKnown } : trial,
+    running: renamed(running),
+    previous: renamed(previous),
+    good: renamed(good),
+  };
 }
 
 export function beginTrial(progress: Progress, settings: Settings, isTurn: boolean): Progress {
-  const { target, running, previous } = progress;
+  const { target, running, good } = progress;
   const revision = isSame(settings, target?.settings) ? target?.revision : undefined;
   const trial = { revision, counts: isTurn, hasPassed: false };
-  return { ...progress, trial, running: settings, previous: isTurn ? running : previous };
-}
-
-/**
- * Makes the saved settings those to return to, if an orderly stop has interrupted their probation.
- * The good ones can have a password that has been revoked since.
- */
-export function keepRunning(progress: Progress): Progress {
-  const { good, running } = progress;
-  if (good === undefined || isSame(good, running)) return progress;
-  return { ...progress, previous: running };
+  return { ...progress, trial, running: settings, previous: good && running };
 }
 
 /** Starts the probation. An instance's first settings skip it: there is nothing to return to. */
@@ -110,29 +122,12 @@ export function passTrial(progress: Progress): Progress {
   return { ...progress, trial: { revision: trial?.revision, counts: true, hasPassed: true } };
 }
 
-const endProbation = (progress: Progress): Progress => ({
+export const endProbation = (progress: Progress): Progress => ({
   ...progress,
   good: progress.running,
   previous: undefined,
   trial: undefined,
 });
-
-/** Takes note of an app that is healthy after a probation's time, with any settings. */
-export function outlastProbation(progress: Progress): Progress {
-  if (progress.trial === undefined && progress.isShortLived !== true) return progress;
-  return { ...endProbation(progress), isShortLived: undefined };
-}
-
-/**
- * Takes note of a healthy app that has exited with 0 within a probation's time. If it did the same
- * with its good settings, it would never complete a probation, so the exit completes it. Otherwise
- * the probation is left to fail, because the settings could end every instance.
- */
-export function finishEarly(progress: Progress): Progress {
-  const { trial, isShortLived = false } = progress;
-  if (trial !== undefined) return isShortLived ? endProbation(progress) : progress;
-  return isShortLived ? progress : { ...progress, isShortLived: true };
-}
 
 /** Continues the probation that an orderly stop has interrupted. */
 export function resumeProbation(progress: Progress): Progress {
@@ -143,16 +138,17 @@ export function resumeProbation(progress: Progress): Progress {
 }
 
 /**
- * Ends a trial or a probation that has failed, and selects the settings to return to.
+ * Ends a trial or a probation that has failed.
  *
  * @param failure `random` is a number from 0 to 1
+ * @param earlier the settings to return to
  */
 export function goBack(
   progress: Progress,
   failure: Readonly<{ reason: string; now: number; random: number }>,
+  earlier = progress.previous ?? progress.good,
 ): Progress {
-  const { good, previous, running, trial } = progress;
-  const earlier = previous !== undefined && !isSame(previous, running) ? previous : good;
+  const { good, trial } = progress;
   const probation = { revision: undefined, counts: false, hasPassed: true };
 
   let { target } = progress;
@@ -167,7 +163,7 @@ export function goBack(
     }
   }
   const nextTrial = isSame(earlier, good) ? undefined : probation;
-  return { ...progress, target, running: earlier, trial: nextTrial };
+  return { ...progress, target, running: earlier, previous: undefined, trial: nextTrial };
 }
 
 /** Corrects saved times that a clock which has jumped back would leave far in the future. */

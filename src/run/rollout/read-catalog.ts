@@ -44,12 +44,13 @@ const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
 
 function peerOf({ Node, Service, Checks }: CheckServiceNode): Peer {
   const critical = (Checks ?? []).filter(({ Status }) => Status === "critical");
-  const { trying, result } = runMetadataOf(Service.Meta);
+  const { version, trying, result } = runMetadataOf(Service.Meta);
   return {
     name: instanceNameOf(Service.ID, Node.Node),
     isHealthy: critical.every(isMaintenance),
     isServing: critical.length === 0,
     isNodeFailed: critical.some(({ CheckID }) => CheckID === NODE_CHECK_ID),
+    version,
     trying,
     result,
   };

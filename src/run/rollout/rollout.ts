@@ -1,4 +1,5 @@
 /** Drives the rollout's state machine: feeds it the keys, the catalog and the app, and obeys it. */
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../errors/index.ts";
 import { alignedDelayMs, pause, SerialQueue } from "../../platform/index.ts";
 import { formatClaim, formatProblem, formatResult, RUN_META } from "../../status/index.ts";
@@ -9,14 +10,13 @@ import type { StateFile } from "../state-file.ts";
 import { Warning } from "../warning.ts";
 import { followKeys } from "./follow-keys.ts";
 import { RolloutMachine } from "./machine.ts";
-import type { Effect, Input } from "./messages.ts";
-import { isForeign, isOtherCluster, readOrigin } from "./origin.ts";
-import type { Progress } from "./progress.ts";
+import type { Effect, Input, Published } from "./messages.ts";
+import { isOtherCluster, readOrigin, type Origin } from "./origin.ts";
 import { instanceNameOf, readCatalog } from "./read-catalog.ts";
 
 const TICK_MS = 1000;
-const NEW_CLUSTER_WARNING =
-  "Warning: keeping the saved settings, although the cluster has a new ID or name. If this machine has moved to another cluster, stop the instance and delete its state file";
+const FOREIGN = "the saved settings come from another cluster, so a start needs this one's keys";
+const NEW_HOSTNAME = "the hostname has changed, so the saved settings wait for the agent's answer";
 
 interface Parts {
   readonly api: AgentApi;
@@ -35,18 +35,27 @@ export class Rollout {
   readonly #epochMs: number;
   readonly #faultWarning: Warning;
   readonly #problemWarning: Warning;
-  /** Holds back the keys while the origin of the saved settings is being checked. */
+  readonly #originWarning: Warning;
+  /** Holds back the keys until their origin is known, and the app's files are written. */
   readonly #reads = new SerialQueue();
-  #hasLaunched = false;
+  /** The latest keys, and the cluster that they came from, if that is known. */
+  #keys: Readonly<{ input: Input; origin: Origin | undefined }> | undefined;
+  /**
+   * Whether the saved settings are or may be another cluster's. The machine then starts without
+   * them, and the file keeps them until other settings have been healthy.
+   */
+  #isSetAside: boolean;
   #timer: Disposable | undefined;
 
   constructor(parts: Parts, options: RunOptions) {
-    const { clock } = options.platform;
-    const { progress } = parts.file.state;
+    const { clock, host } = options.platform;
+    const { progress, origin } = parts.file.state;
     this.#parts = parts;
     this.#options = options;
     this.#epochMs = clock.wallMs() - clock.now();
-    this.#machine = this.#createMachine(progress);
+    this.#isSetAside = origin !== undefined && origin.hostname !== host.hostname;
+    this.#machine = this.#createMachine();
+    this.#originWarning = new Warning(options.log);
     this.#faultWarning = new Warning(options.log);
     this.#problemWarning = new Warning(options.log);
 
@@ -68,8 +77,10 @@ export class Rollout {
 
     try {
       const effects = this.#machine.step(input, this.#parts.instance.status, this.#now);
-      const saving = this.#parts.file.update({ progress: this.#machine.progress });
-      this.#publish();
+      const { published } = this.#machine;
+      const saving = this.#save();
+      // A result that a power cut takes from the disk would undo a rollout that was reported.
+      void saving.then(() => this.#publish(published));
       for (const effect of effects) this.#carryOut(effect, saving);
     } catch (error) {
       this.#faultWarning.raise(`the rollout has met an unexpected error: ${messageOf(error)}`);
@@ -85,58 +96,81 @@ export class Rollout {
   /** Saves that the instance has stopped in an orderly way. */
   noteOrderlyStop(): Promise<void> {
     this.#machine.noteOrderlyStop();
-    return this.#parts.file.update({ progress: this.#machine.progress });
+    return this.#save();
   }
 
   get #now(): number {
     return this.#epochMs + this.#options.platform.clock.now();
   }
 
-  #createMachine(progress: Progress): RolloutMachine {
+  #createMachine(): RolloutMachine {
     const { random } = this.#options.platform;
+    const progress = this.#isSetAside ? {} : this.#parts.file.state.progress;
     return new RolloutMachine(progress, this.#options, () => random.float(), this.#now);
   }
 
-  #onKeys(input: Input): void {
-    void this.#reads.run(() => this.#checkOrigin().then(() => this.step(input)));
+  /** The settings belong to a new cluster, such as a restored one, once they are its keys. */
+  #save(): Promise<void> {
+    const { file } = this.#parts;
+    const { progress } = this.#machine;
+    if (this.#isSetAside && progress.good === undefined) return Promise.resolve();
+
+    const [saved, present] = [file.state.origin, this.#keys?.origin];
+    const isForeign = saved && present && isOtherCluster(saved, present);
+    const isKept = isForeign && progress.target?.result?.outcome !== "applied";
+    const origin = this.#isSetAside || (present && !isKept) ? present : saved;
+    this.#isSetAside = false;
+    return file.update({ progress, origin: isDeepStrictEqual(origin, saved) ? saved : origin });
   }
 
-  /** Checks saved settings at the start. It keeps trying if they come from another machine. */
-  async #confirmOrigin(): Promise<void> {
-    const { file } = this.#parts;
-    const { platform, signal } = this.#options;
+  #onKeys(given: Input): void {
+    void this.#reads.run(async () => {
+      const origin = await this.#checkOrigin();
+      const input = await this.#prepare(given);
+      if (input.kind === "keys") this.#keys = { input, origin };
+      this.step(input);
+    });
+  }
 
-    while (file.state.origin !== undefined && !signal.aborted) {
-      await this.#reads.run(() => this.#checkOrigin());
-      if (file.state.origin.hostname === platform.host.hostname) return;
+  /** Makes sure that neither a trial nor a rollback needs disk space after the app has stopped. */
+  async #prepare(input: Input): Promise<Input> {
+    const { running, previous, good } = this.#machine.progress;
+    if (input.kind !== "keys" || running === undefined) return input;
+
+    const { app } = this.#options;
+    const all = [running, previous, good, input.keys.settings].filter((one) => one !== undefined);
+    const reason = await app.prepare?.(all).then(() => undefined, messageOf);
+    return reason === undefined ? input : { kind: "unreadable-keys", reason };
+  }
+
+  /** Asks the agent for its cluster until it answers, or the app has started. */
+  async #confirmOrigin(): Promise<void> {
+    const { platform, signal } = this.#options;
+    while (this.#parts.file.state.origin && !this.#machine.hasLaunched && !signal.aborted) {
+      if (await this.#reads.run(() => this.#checkOrigin())) return;
+      if (this.#isSetAside) this.#originWarning.raise(NEW_HOSTNAME);
       await pause(platform.clock, TICK_MS, signal);
     }
   }
 
-  /** Saves the agent's cluster, and starts over if the settings belong to another one. */
-  async #checkOrigin(): Promise<void> {
-    const { api, file, instance } = this.#parts;
-    const { signal, log } = this.#options;
-    const saved = file.state.origin;
-    const origin = await readOrigin(api, saved, this.#options);
-    if (origin === undefined || signal.aborted) return;
-    if (JSON.stringify(origin) === JSON.stringify(saved)) return;
+  /** Returns the agent's cluster, which decides whether the saved settings may start the app. */
+  async #checkOrigin(): Promise<Origin | undefined> {
+    const { api, file } = this.#parts;
+    const origin = await readOrigin(api, file.state.origin, this.#options);
+    if (origin === undefined || file.state.origin === undefined) return origin;
 
-    if (saved === undefined || !isForeign(saved, origin, this.#hasLaunched)) {
-      if (saved !== undefined && isOtherCluster(saved, origin)) log(NEW_CLUSTER_WARNING);
-      void file.update({ origin });
-      return;
+    const isForeign = isOtherCluster(file.state.origin, origin);
+    if (isForeign) this.#originWarning.raise(FOREIGN);
+    if (!this.#machine.hasLaunched && isForeign !== this.#isSetAside) {
+      this.#isSetAside = isForeign;
+      this.#machine = this.#createMachine();
+      this.step(this.#keys?.input ?? { kind: "tick" });
     }
-
-    log("Warning: discarding the saved settings, because they come from another cluster");
-    this.#machine = this.#createMachine({});
-    void file.update({ origin, progress: this.#machine.progress });
-    await instance.halt();
+    return origin;
   }
 
-  #publish(): void {
-    const { instance } = this.#parts;
-    const { trying, result, problem } = this.#machine.published;
+  #publish({ version, changeIndex, trying, result, problem }: Published): void {
+    const { instance, file } = this.#parts;
     const ownName = instanceNameOf(this.#options.service.ID, instance.node);
     const text = problem && formatProblem(problem.kind, problem.culprit ?? ownName, problem.reason);
 
@@ -144,7 +178,11 @@ export class Rollout {
     if (problem?.culprit === undefined) this.#problemWarning.clear();
     else this.#problemWarning.raise(`keeping the current settings: ${text}`);
 
+    // Consul's servers have no ID, and no history to undo a change from.
+    const canUndo = changeIndex !== undefined && Boolean(file.state.origin?.clusterId);
     instance.publish({
+      [RUN_META.version]: version,
+      [RUN_META.change]: canUndo ? String(changeIndex) : undefined,
       [RUN_META.trying]: trying && formatClaim(trying),
       [RUN_META.result]: result && formatResult(result),
       [RUN_META.problem]: instance.node === "" ? undefined : text,
@@ -153,7 +191,6 @@ export class Rollout {
 
   #carryOut(effect: Effect, saving: Promise<void>): void {
     const { instance, onExit } = this.#parts;
-    this.#hasLaunched ||= effect.kind === "launch";
     if (effect.kind === "launch") instance.launch(effect.settings, saving);
     if (effect.kind === "read-catalog") void this.#readCatalog();
     if (effect.kind === "exit") onExit();

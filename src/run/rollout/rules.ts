@@ -6,7 +6,7 @@
  * and then needs a consistent read that shows its own claim and no other. Of two instances that
  * claim together, at least one sees the other.
  */
-import type { Claim, ProblemKind, Result } from "../../status/index.ts";
+import type { Claim, ProblemKind, Result, Settings } from "../../status/index.ts";
 
 /** How long settings stay on probation after the app's start. */
 export const PROBATION_MS = 600_000;
@@ -19,6 +19,9 @@ export const ALONE_MS = 120_000;
 /** How long a failing instance stays away from a revision that only its peers have failed. */
 const DEFERRAL_MS = 480_000;
 
+/** Names saved settings from 3.0.0 that no keys have matched since. */
+export const UNKNOWN_REVISION = "unknown";
+
 /** An instance of the service, as the catalog shows it. */
 export interface Peer {
   /** A text such as "orders-8080 on web-1". */
@@ -28,6 +31,8 @@ export interface Peer {
   /** Whether lookups return it. */
   readonly isServing: boolean;
   readonly isNodeFailed: boolean;
+  /** The name of the settings that it runs. */
+  readonly version: string | undefined;
   readonly trying: Claim | undefined;
   readonly result: Result | undefined;
 }
@@ -55,6 +60,8 @@ export interface Obstacle {
 /** What a healthy instance knows about itself when it asks for a turn. */
 export interface Candidate {
   readonly revision: string;
+  /** An earlier revision with the same settings, which a peer has failed. */
+  readonly peerRevision?: string | undefined;
   /** Whether this instance has failed the revision once, and so is due for its second trial. */
   readonly hasFailed: boolean;
   /** Whether a turn for an earlier revision could still be running. */
@@ -68,8 +75,10 @@ const RETRY_ADVICE = "Repair or remove it, or run rollcall kv sync -retry";
 const REJECTED = ["rejected"] as const;
 const FAILURES = ["rejected", "failed"] as const;
 
-const outcomeOf = ({ result }: Peer, revision: string) =>
-  result?.revision === revision ? result.outcome : undefined;
+type Revisions = Pick<Candidate, "revision" | "peerRevision">;
+
+const outcomeOf = ({ result }: Peer, { revision, peerRevision }: Revisions) =>
+  [revision, peerRevision].includes(result?.revision) ? result?.outcome : undefined;
 
 /** Returns the first of the four conditions for a turn that doesn't hold. */
 export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle | undefined {
@@ -90,8 +99,12 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
 
   // 1. No peer has rejected this revision. None has failed it, unless this instance has too.
   for (const kind of candidate.hasFailed ? REJECTED : FAILURES) {
-    const peer = peers.find((one) => outcomeOf(one, revision) === kind);
-    if (peer) return { kind, peer, reason: peer.result?.reason ?? "", patience: "none" };
+    const peer = peers.find((one) => outcomeOf(one, candidate) === kind);
+    if (peer?.result === undefined) continue;
+
+    const { reason } = peer.result;
+    if (peer.result.revision === revision) return { kind, peer, reason, patience: "none" };
+    return { ...blockedBy(peer, `the settings failed there. ${RETRY_ADVICE}`), patience: "none" };
   }
 
   // 2. No peer is trying. A claim that a dead instance has left ends with its revision.
@@ -107,7 +120,9 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
   }
 
   // 3. Every peer that has applied this revision is healthy.
-  const casualty = peers.find((peer) => outcomeOf(peer, revision) === "applied" && !peer.isHealthy);
+  const casualty = peers.find(
+    (peer) => outcomeOf(peer, candidate) === "applied" && !peer.isHealthy,
+  );
   if (casualty !== undefined) {
     const advice = "Fix the keys if they are the cause, or else repair or remove the instance";
     return blockedBy(casualty, `it has the new settings, and is failing. ${advice}`);
@@ -124,15 +139,30 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
 }
 
 /**
+ * Returns the first of these settings with which a peer is healthy. Only such a peer shows that a
+ * failure after a trial comes from the new settings, and not from a database, for example. A
+ * complete rollout has none, so it is final. Wrappers of 3.0.0 publish the version.
+ */
+export const findProven = (view: CatalogView, earlier: readonly (Settings | undefined)[]) =>
+  earlier.find((one) =>
+    view.peers.some(
+      ({ isHealthy, version = UNKNOWN_REVISION }) =>
+        isHealthy &&
+        version !== UNKNOWN_REVISION &&
+        [one?.revision, one?.version].includes(version),
+    ),
+  );
+
+/**
  * Returns whether a failing or starting instance tries a revision at once, without a turn. If only
  * its peers have failed the revision, it waits for them for a while, because its own failure may
  * have another cause. It waits too if it can't read the catalog.
  */
 export function mayTryAtOnce(
   view: CatalogView | undefined,
-  own: Readonly<{ revision: string; hasFailed: boolean; failingForMs: number }>,
+  own: Revisions & Readonly<{ hasFailed: boolean; failingForMs: number }>,
 ): boolean {
   if (own.hasFailed || own.failingForMs >= DEFERRAL_MS) return true;
-  const hasFailed = (peer: Peer) => FAILURES.some((kind) => outcomeOf(peer, own.revision) === kind);
+  const hasFailed = (peer: Peer) => FAILURES.some((kind) => outcomeOf(peer, own) === kind);
   return view !== undefined && !view.peers.some(hasFailed);
 }

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import type { KvEntry, UsageReport } from "@rollcall/client";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { revisionOf, RUN_META, runCheckId, settingsOf } from "../../../src/status/index.ts";
+import { revisionOf, RUN_META, runCheckId } from "../../../src/status/index.ts";
 import { eventually } from "../harness/index.ts";
 import { openBrowser } from "./browser.ts";
 import { faultsOfLooks, LargeCluster } from "./large-cluster.ts";
@@ -29,16 +29,14 @@ let browser: Browser;
 let cluster: LargeCluster;
 let deploy = "";
 
-function versionWith(poolSize: number): string {
-  const pairs = Object.entries({ ...SETTINGS, "limits.json": limits(poolSize) });
-  return settingsOf(pairs.map(([name, text]) => [name, Buffer.from(text)] as const)).version;
-}
+/** The revision of the keys with each pool size. */
+const revisions = new Map<number, string>();
 
 function register(number: number, poolSize: number, result = "", Status = "passing") {
   const ID = `payments-${number}`;
   const Meta = {
     [RUN_META.prefixes]: FOLDER,
-    [RUN_META.version]: versionWith(poolSize),
+    [RUN_META.version]: revisions.get(poolSize),
     [RUN_META.result]: result,
   };
   return cluster.send("PUT catalog/register", {
@@ -60,13 +58,12 @@ beforeAll(async () => {
   deploy = await cluster.createToken("deploy", 'key_prefix "" { policy = "write" }');
 
   await cluster.writeKeys(["config/checkout/limit", "jobs/leader", "shop/discount"]);
-  for (const [name, value] of [
-    ["api_key", "hunter1"],
-    ...Object.entries(SETTINGS),
-    ["limits.json", limits(0)],
-  ]) {
+  for (const [name, value] of [["api_key", "hunter1"], ...Object.entries(SETTINGS)]) {
     await cluster.send(`PUT kv/${FOLDER}${name}`, value, deploy);
   }
+  revisions.set(20, await readRevision());
+  await cluster.send(`PUT kv/${FOLDER}limits.json`, limits(0), deploy);
+  revisions.set(0, await readRevision());
   const applied = `${await readRevision()} applied`;
   await Promise.all([register(1, 0, applied), register(2, 0, applied), register(3, 20)]);
 });

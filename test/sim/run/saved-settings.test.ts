@@ -6,6 +6,7 @@
 import { describe, expect, test } from "vitest";
 import { SimWrapper } from "../../../src/cli/run/testkit.ts";
 import { PREFIX, startOrders, startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
+import { statusOf } from "./status-of.ts";
 
 test.each([
   ["keystore", "secret\0", "keystore is not text"],
@@ -34,93 +35,16 @@ async function stopFirst(cluster: OrdersCluster): Promise<SimWrapper> {
   return first;
 }
 
-describe("settings on probation", () => {
-  test("roll back if they make every app with a port exit with 0", async () => {
-    await using cluster = await startOrders(3);
-    await cluster.set("mode", "v2");
-    await cluster.clock.run(30_000);
-    for (const { apps } of cluster.wrappers) apps.at(-1)?.exit({ kind: "exit", code: 0 });
-    await cluster.clock.run(5000);
+test("settings on probation are the ones to return to if a restarted instance fails with newer ones", async () => {
+  await using cluster = await startOrders(1);
+  await cluster.set("mode", "v2");
+  await cluster.clock.run(15_000);
+  const first = await stopFirst(cluster);
+  await cluster.set("mode", "crash");
 
-    expect(await cluster.passingPorts()).toEqual([8001, 8002, 8003]);
-    for (const { modes } of cluster.wrappers) expect(modes).toEqual(["v1", "v2", "v1"]);
-    expect((await cluster.rollout()).state).toBe("failed");
-  });
-
-  /** Lets an app run for a while, and then exit with 0. */
-  async function finishAfter(cluster: OrdersCluster, wrapper: SimWrapper, ms: number) {
-    await cluster.clock.run(ms);
-    wrapper.apps.at(-1)?.exit({ kind: "exit", code: 0 });
-    await cluster.clock.run(3000);
-  }
-
-  test("roll back if they make a worker exit with 0 that used to run for long", async () => {
-    await using cluster = await startOrdersCluster();
-    const first = cluster.start({ port: 0 });
-    await finishAfter(cluster, first, 11 * 60_000);
-    const second = cluster.restart(first);
-    await cluster.clock.run(5000);
-
-    await cluster.set("mode", "v2");
-    await finishAfter(cluster, second, 15_000);
-    expect([second.modes, second.isRunning]).toEqual([["v1", "v2", "v1"], true]);
-    expect((await cluster.rollout()).state).toBe("failed");
-  });
-
-  test("roll back if they make a worker exit with 0 that has outlasted a probation since", async () => {
-    await using cluster = await startOrdersCluster();
-    const first = cluster.start({ port: 0 });
-    await finishAfter(cluster, first, 15_000);
-    const second = cluster.restart(first);
-    await cluster.clock.run(11 * 60_000);
-
-    await cluster.set("mode", "v2");
-    await finishAfter(cluster, second, 15_000);
-    expect(second.modes).toEqual(["v1", "v2", "v1"]);
-  });
-
-  test("stay when a short-lived worker exits with 0 as usual, and are good from then on", async () => {
-    await using cluster = await startOrdersCluster();
-    const earlier = cluster.start({ port: 0 });
-    await finishAfter(cluster, earlier, 15_000);
-    const first = cluster.restart(earlier);
-    await cluster.clock.run(5000);
-
-    await cluster.set("mode", "v2");
-    await finishAfter(cluster, first, 15_000);
-    expect([first.modes, first.exitCode]).toEqual([["v1", "v2"], 0]);
-
-    const second = cluster.restart(first);
-    await cluster.clock.run(5000);
-    second.apps[0]?.exit({ kind: "exit", code: 3 });
-    await cluster.clock.run(3000);
-    expect([second.modes, second.exitCode]).toEqual([["v2"], 3]);
-  });
-
-  test("roll back if the app fails its check before it exits with 0", async () => {
-    await using cluster = await startOrdersCluster();
-    const wrapper = cluster.start({ flags: [`-config=${PREFIX}`, "-timeout=30s"] });
-    await cluster.clock.run(5000);
-    await cluster.set("mode", "v2");
-    await cluster.clock.run(15_000);
-    wrapper.interpret = (mode) => (mode === "v2" ? "sick" : mode);
-    await cluster.clock.run(7000);
-    wrapper.apps.at(-1)?.exit({ kind: "exit", code: 0 });
-    await cluster.clock.run(3000);
-    expect(wrapper.modes).toEqual(["v1", "v2", "v1"]);
-  });
-
-  test("are the ones to return to if a restarted instance fails with newer ones", async () => {
-    await using cluster = await startOrders(1);
-    await cluster.set("mode", "v2");
-    await cluster.clock.run(15_000);
-    const first = await stopFirst(cluster);
-    await cluster.set("mode", "crash");
-
-    const second = cluster.restart(first);
-    await cluster.clock.run(5000);
-    expect(second.modes).toEqual(["crash", "v2"]);
-  });
+  const second = cluster.restart(first);
+  await cluster.clock.run(5000);
+  expect(second.modes).toEqual(["crash", "v2"]);
 });
 
 test("instances don't start with settings that a peer has failed, although it is now stopped", async () => {
@@ -163,53 +87,60 @@ describe("settings that were saved in another cluster", () => {
     const agent = cluster.clients[0]!;
     agent.crash();
     const wrapper = cluster.start({ hostname });
-    await cluster.clock.run(3000);
-    expect(wrapper.servedMode).toBe("staging");
-
+    await cluster.clock.run(5000);
     await cluster.clock.until(agent.start());
     await cluster.clock.run(10_000);
     return wrapper;
   }
 
+  const hostnameOf = ({ clients }: OrdersCluster) => clients[0]!.platform.host.hostname;
+
   test.each([
     ["are missing", undefined, []],
     ["fail their trial", "crash", ["crash"]],
-  ])("are not used if the keys %s", async (_, mode, modes) => {
+  ])("are neither used nor erased if the keys %s", async (_, mode, modes) => {
     await using cluster = await startClone(mode);
-    const wrapper = cluster.start({ hostname: "clone" });
+    const wrapper = cluster.start();
     await cluster.clock.run(10_000);
-    expect([wrapper.modes, wrapper.log]).toEqual([
-      modes,
-      expect.stringContaining("another cluster"),
-    ]);
+    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([modes, []]);
+    expect(wrapper.log).toContain("another cluster");
+
+    const state = await cluster.clock.until(cluster.clients[0]!.disk.read(STATE_FILE));
+    expect(Buffer.from(state!).toString()).toContain(btoa("staging"));
   });
 
-  test("end on a cloned machine as soon as its agent responds", async () => {
+  test("don't start a cloned machine's app while its agent is down", async () => {
     await using cluster = await startClone(undefined);
     const wrapper = await startBeforeAgent(cluster, "clone");
-    expect([wrapper.servedMode, await cluster.passingPorts()]).toEqual([undefined, []]);
+    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([[], []]);
 
     await cluster.set("mode", "v1");
     await cluster.clock.run(5000);
-    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["staging", "v1"], [8001]]);
+    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["v1"], [8001]]);
+
+    await stopFirst(cluster);
+    expect((await startBeforeAgent(cluster, "clone")).log).not.toContain("another cluster");
   });
 
-  test("start the app on the same machine, before a rebuilt cluster has its keys", async () => {
+  test("stay with an app that runs, but don't start the next one", async () => {
     await using cluster = await startClone(undefined);
-    const wrapper = cluster.start();
-    await cluster.clock.run(10_000);
-    expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["staging"], [8001]]);
-    expect(wrapper.log).toContain("the cluster has a new ID");
-  });
-
-  test("stay on the same machine once the app runs, because the cluster was rebuilt", async () => {
-    await using cluster = await startClone(undefined);
-    const wrapper = await startBeforeAgent(cluster, cluster.clients[0]!.platform.host.hostname);
+    const wrapper = await startBeforeAgent(cluster, hostnameOf(cluster));
     expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["staging"], [8001]]);
 
     const next = cluster.restart(await stopFirst(cluster));
     await cluster.clock.run(5000);
-    expect(next.servedMode).toBe("staging");
+    expect(next.modes).toEqual([]);
+  });
+
+  test("belong to a rebuilt cluster once its keys have them, without a restart", async () => {
+    await using cluster = await startClone(undefined);
+    const wrapper = await startBeforeAgent(cluster, hostnameOf(cluster));
+    await cluster.set("mode", "staging");
+    await cluster.clock.run(5000);
+    await cluster.set("mode", "crash");
+    const next = cluster.restart(await stopFirst(cluster));
+    await cluster.clock.run(10_000);
+    expect([wrapper.modes, next.modes]).toEqual([["staging"], ["crash", "staging"]]);
   });
 });
 
@@ -221,4 +152,60 @@ test("a container with a new hostname keeps its saved settings in the same clust
   const wrapper = cluster.start({ port: 8001, hostname: "new" });
   await cluster.clock.run(10_000);
   expect([wrapper.modes, await cluster.passingPorts()]).toEqual([["v1"], [8001]]);
+});
+
+describe("on a full disk", () => {
+  /** Fills the file system of one directory, and returns the function that frees it. */
+  function fill({ clients }: OrdersCluster, directory: string): () => void {
+    const { disk } = clients[0]!;
+    disk.failSyncs = (path) => path.startsWith(directory);
+    return () => void (disk.failSyncs = () => false);
+  }
+
+  async function restartDuringOutage(cluster: OrdersCluster): Promise<SimWrapper> {
+    cluster.wrappers[0]!.kill();
+    cluster.servers[0]!.crash();
+    const next = cluster.restart(cluster.wrappers[0]!);
+    await cluster.clock.run(10_000);
+    return next;
+  }
+
+  test("no app starts with settings that a rollout has replaced, and status warns", async () => {
+    await using cluster = await startOrders(1);
+    fill(cluster, "/state");
+    await cluster.set("mode", "v2");
+    await cluster.clock.run(15_000);
+    expect(await statusOf(cluster)).toMatch(/orders: an instance cannot save its state/);
+    expect((await restartDuringOutage(cluster)).modes).toEqual([]);
+  });
+
+  test("the state is saved once there is space, without another change", async () => {
+    await using cluster = await startOrders(1);
+    await cluster.set("mode", "v2");
+    await cluster.waitFor(() => cluster.wrappers[0]!.modes.includes("v2"));
+    const free = fill(cluster, "/state");
+    await cluster.clock.run(35_000);
+    free();
+    await cluster.clock.run(10_000);
+    expect(await statusOf(cluster)).not.toContain("cannot save");
+
+    const next = await restartDuringOutage(cluster);
+    expect([next.modes, next.log]).toEqual([["v2"], expect.stringContaining("may be outdated")]);
+  });
+
+  test("an app keeps running if its -config-dir can't take the new settings", async () => {
+    await using cluster = await startOrdersCluster();
+    await cluster.set("extra", "x");
+    const wrapper = cluster.start({ flags: [`-config=${PREFIX}`, "-config-dir=/settings"] });
+    await cluster.clock.run(5000);
+    const free = fill(cluster, "/settings");
+    await cluster.request("DELETE", `kv/${PREFIX}extra`);
+    await cluster.clock.run(20_000);
+    expect(wrapper.apps.map(({ isRunning }) => isRunning)).toEqual([true]);
+    expect((await cluster.rollout()).text).toMatch(/^blocked by .*cannot write the settings/);
+
+    free();
+    await cluster.clock.run(80_000);
+    expect([wrapper.apps.length, (await cluster.rollout()).state]).toEqual([2, "applied"]);
+  });
 });

@@ -2,7 +2,7 @@
 import type { KvEntry, KvVersion, StateChange } from "@rollcall/client";
 import { Pencil } from "lucide-static";
 import { useMemo, useState } from "preact/hooks";
-import { unfilteredVersionOf } from "../../../src/status/index.ts";
+import { revisionOfKeys, settingKeysOf } from "../../../src/status/index.ts";
 import { writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
 import { draftOf, setDraft } from "../editor/drafts.ts";
@@ -114,9 +114,9 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
 }
 
 /**
- * Returns how many instances run each version of a key. Instances report only a hash of all their
- * settings, so there are no counts while one of them differs in another key, or
- * leaves keys out with `-env`.
+ * Returns how many instances run each version of a key. Instances report only one revision for all
+ * their settings, so there are no counts while one of them differs in another key, or leaves keys
+ * out with `-env`.
  */
 function countInstances(
   name: string,
@@ -125,8 +125,8 @@ function countInstances(
 ): readonly number[] {
   const places = rollouts.flatMap(({ folders, instances, state }) => {
     if (state === "unknown" || folders.length === 0) return [-1];
-    const hashWith = (entry: KvEntry | undefined): string =>
-      unfilteredVersionOf(
+    const hashWith = (entry: KvEntry | undefined): string => {
+      const keys = settingKeysOf(
         folders.map(({ prefix, entries }) => {
           const others = entries.filter(({ Key }) => Key !== name);
           return {
@@ -135,6 +135,8 @@ function countInstances(
           };
         }),
       );
+      return revisionOfKeys([...new Map(keys.map((key) => [key.name, key.entry])).values()]);
+    };
     const hashes = versions.slice(0, VERSIONS_MAX).map(({ entry }) => hashWith(entry));
     // Instances ignore some keys, such as those whose names start with a dot.
     if (hashes[0] === hashWith(undefined)) return [];

@@ -30,6 +30,9 @@ interface Flaw {
 const FLAWS: Readonly<Record<string, Flaw>> = {
   crash: { kind: "exit", atS: 1 },
   sick: { kind: "fail", atS: 0 },
+  soon: { kind: "fail", atS: 16 },
+  soonCrash: { kind: "exit", atS: 16 },
+  soonOom: { kind: "kill", atS: 16 },
   late: { kind: "fail", atS: 60 },
   lateCrash: { kind: "exit", atS: 60 },
   veryLate: { kind: "fail", atS: 700 },

@@ -29,8 +29,18 @@ interface Limits {
 
 const ONCE = { restarts: 1 };
 const REJECTED = { ends: ["rejected"], reached: 1 };
-/** Settings that fail after a minute reach the instances whose turns began before that. */
-const REJECTED_LATE = { ...REJECTED, reached: 4, downS: 35 };
+/** Settings that fail only after every instance has applied them stay. */
+const final = (size: number): Limits => ({
+  // The run can end while an app is between a crash and its next start.
+  ends: ["done", "blocked"],
+  reached: size,
+  unhealthy: size,
+  trialsEach: Infinity,
+  downS: Infinity,
+});
+/** Settings that fail after their trial reach the instances whose turns began before that. */
+const failsSoon = (size: number): Limits => (size > 2 ? { ...REJECTED, reached: 2 } : final(size));
+const failsLate = (size: number): Limits => (size > 3 ? { ...REJECTED, reached: 4 } : final(size));
 /** Nothing reports an instance's death but the catalog, where it stays until someone acts. */
 const lostInstance = (size: number) => [size === 2 ? "blocked>retry>remove" : "blocked>retry"];
 const lastOfTwo = (size: number): Limits => ({ ends: size === 2 ? lostInstance(size) : ["done"] });
@@ -84,10 +94,19 @@ const LIMITS: Record<Name, Limits | ((size: number) => Limits)> = {
   "no change, database out 30 min": { restarts: 0 },
   "good, power failure": { restarts: 3, downS: 30 },
 
+  "complete, database out 40 s": ONCE,
+  "complete, database out, app crashes": { downS: 10 },
+  "complete, power failure": { restarts: 2, downS: 30 },
+  "complete, servers restored": ONCE,
+  "complete, sick during outage": (size) => ({ ...REJECTED, reached: size, trialsEach: 6 }),
+
   crash: REJECTED,
   sick: REJECTED,
-  late: REJECTED_LATE,
-  lateCrash: { ...REJECTED_LATE, downS: 0 },
+  soon: failsSoon,
+  soonCrash: failsSoon,
+  soonOom: failsSoon,
+  late: failsLate,
+  lateCrash: failsLate,
   // After the probation, nothing goes back, but the first failure stops the turns.
   veryLate: (size) => ({
     ends: size > 12 ? ["blocked"] : ["done"],
@@ -97,7 +116,7 @@ const LIMITS: Record<Name, Limits | ((size: number) => Limits)> = {
     restarts: 1,
   }),
   oom: REJECTED,
-  lateOom: { ...REJECTED_LATE, downS: 0 },
+  lateOom: failsLate,
   oomStop: REJECTED,
   oneMachine: (size) => (size === 1 ? {} : REJECTED),
   "oom, containers": (size) => stateless(size, 1),
@@ -107,13 +126,15 @@ const LIMITS: Record<Name, Limits | ((size: number) => Limits)> = {
   "sick, later database out 45 s": { ...REJECTED, trialsEach: 3 },
   // All instances are failing, so each tries the settings that might be the fix.
   "sick, later database out 30 min": (size) => ({ ...REJECTED, reached: size, trialsEach: 6 }),
-  "late, later power and database out": { ...REJECTED_LATE, trialsEach: 3 },
+  "late, later power and database out": (size) =>
+    size > 3 ? { ...failsLate(size), downS: 35, trialsEach: 3 } : final(size),
   "sick, during outage": (size) => ({ ...REJECTED, reached: size, trialsEach: 6 }),
   "sick, rejecter removed": (size) => ({ ...REJECTED, reached: 2, downS: size === 2 ? 90 : 0 }),
   "sick, rolling restart": { ...REJECTED, reached: 2 },
   "sick, new container": { ...REJECTED, reached: 2, unhealthy: 1 },
   "veryLate, undo, dead machine": (size) => ({ reached: size, restarts: 2, downS: 300 }),
-  "late, then late2": { ...REJECTED, reached: 7, trialsEach: 4, downS: 45 },
+  "late, then late2": (size) =>
+    size > 3 ? { ...REJECTED, reached: 7, trialsEach: 4, downS: 45 } : final(size),
 
   "password: database first": { ...LATE_ROTATION, ...ONCE },
   "password: key 5 s first": { ...ROTATION, ...ONCE },
@@ -135,6 +156,7 @@ const LIMITS: Record<Name, Limits | ((size: number) => Limits)> = {
   "liar holds the turn, is removed": ONCE,
 
   "one random fault": { downS: 40 },
+  "complete, random faults": { downS: Infinity },
   "random faults, good": { ends: RANDOM_ENDS, downS: Infinity },
   "random faults, mixed": { ends: RANDOM_ENDS, downS: Infinity, reached: 99, trialsEach: 99 },
 };
@@ -154,6 +176,7 @@ function findViolations(outcome: Outcome, size: number, limits: Limits): readonl
     badStartCount: outcome.reachedCount && outcome.reachedCount * trialsEach,
     restartCount: limits.restarts ?? Infinity,
     unhealthyCount: unhealthy,
+    revertCount: 0,
   };
 
   const excesses = Object.entries(maxima)
@@ -180,12 +203,14 @@ describe.each([
   });
 });
 
+const RANDOM_NAMES = ["random faults, good", "random faults, mixed", "complete, random faults"];
+
 testSeeds(
-  "good settings never take out the last healthy instance, and a rollout ends or is reported",
+  "good settings never take out the last healthy instance, and a rollout ends for good or is reported",
   { fixed: 10, random: 1000 },
   async ({ from, count }) => {
     for (let seed = from; seed < from + count; seed += 1) {
-      const name = seed % 2 === 0 ? "random faults, good" : "random faults, mixed";
+      const name = RANDOM_NAMES[seed % RANDOM_NAMES.length] as Name;
       const size = [2, 2, 3, 3, 5][seed % 5] as number;
       const outcome = await simulate(name, size, seed);
       const violations = findViolations(outcome, size, LIMITS[name] as Limits);

@@ -35,6 +35,23 @@ function halfway(w: World, act: () => unknown): void {
   );
 }
 
+/** Acts within a minute of the moment when the rollout of the mode B is complete. */
+const afterRollout = (act: Scenario): Scenario =>
+  change("B", (w) =>
+    w.when(
+      () => w.nowS > T && w.isComplete,
+      () => w.after(w.between(0, 60), () => act(w)),
+    ),
+  );
+
+/** The database is down, and the apps crash without it. */
+function crashAll(w: World, durationS: number): void {
+  w.crashesIfRevoked = true;
+  for (const mode of ["A", "B"]) w.revoked.add(mode);
+  w.stopDatabase(durationS);
+  w.after(durationS, () => w.revoked.clear());
+}
+
 /** Schedules an event, unless the service would have no other instance. */
 const withPeers = (w: World, timeS: number, act: () => unknown, minSize = 2) =>
   w.size >= minSize && w.at(timeS, act);
@@ -145,8 +162,20 @@ export const SCENARIOS = {
   "no change, database out 30 min": (w) => w.at(T, () => w.stopDatabase(1800)),
   "good, power failure": change("B", (w) => halfway(w, () => powerFailure(w))),
 
+  "complete, database out 40 s": afterRollout((w) => w.stopDatabase(40)),
+  "complete, database out, app crashes": afterRollout((w) => crashAll(w, 40)),
+  "complete, power failure": afterRollout((w) => powerFailure(w)),
+  "complete, servers restored": afterRollout((w) => w.after(30, w.servers.takeSnapshot("all"))),
+  "complete, sick during outage": afterRollout((w) => [
+    w.stopDatabase(100),
+    w.after(10, () => w.set("sick")),
+  ]),
+
   crash: change("crash"),
   sick: change("sick"),
+  soon: change("soon"),
+  soonCrash: change("soonCrash"),
+  soonOom: change("soonOom"),
   late: change("late"),
   lateCrash: change("lateCrash"),
   veryLate: change("veryLate"),
@@ -227,6 +256,12 @@ export const SCENARIOS = {
   "one random fault": change("B", (w) => {
     const faults = [...singleFaults(w, 300), () => powerFailure(w, () => w.between(1, 30))];
     w.at(T + w.between(0, 25 * w.size), w.pick(faults));
+  }),
+  "complete, random faults": afterRollout((w) => {
+    w.lagMs = w.between(0, 4000);
+    const outages = [() => powerFailure(w, () => w.between(1, 30)), () => crashAll(w, 60)];
+    const faults = [...singleFaults(w, 300), ...outages];
+    for (let count = 0; count < 3; count += 1) w.after(w.between(0, 400), w.pick(faults));
   }),
   "random faults, good": (w) => randomFaults(w, ["B", "C", "A"]),
   "random faults, mixed": (w) => randomFaults(w, ["B", "A", "sick", "crash", "late", "oom"]),

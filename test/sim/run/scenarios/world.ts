@@ -40,6 +40,8 @@ export interface Outcome {
   readonly badStartCount: number;
   /** The most restarts of one app. */
   readonly restartCount: number;
+  /** How often an app has started with settings that a complete rollout had replaced. */
+  readonly revertCount: number;
   readonly log: string;
 }
 
@@ -62,7 +64,11 @@ export class World {
   #liars: { agent: LightAgent; metaOf: () => Record<string, string> }[] = [];
   readonly #lines: string[] = [];
   readonly #reached = new Set<Machine>();
-  #totals = { downS: 0, gapS: 0, badStartCount: 0 };
+  #totals = { downS: 0, gapS: 0, badStartCount: 0, revertCount: 0 };
+  /** The modes of the keys since the last rollout was complete; undefined before the first. */
+  #modesSinceComplete: Set<string> | undefined;
+  /** The index of the keys whose rollout was last complete. */
+  #completeIndex = 0;
   #activeAtS = 0;
   #outageAtS = -Infinity;
 
@@ -77,6 +83,11 @@ export class World {
 
   get live(): readonly Machine[] {
     return this.machines.filter(({ isLive }) => isLive);
+  }
+
+  /** Whether the latest rollout has been complete at any time. */
+  get isComplete(): boolean {
+    return this.#completeIndex === this.servers.index;
   }
 
   machine(number: number): Machine {
@@ -136,6 +147,9 @@ export class World {
   noteStart(machine: Machine, isBad: boolean): void {
     this.#activeAtS = this.nowS;
     this.log(`${machine.agent.node} starts with ${machine.app?.mode}`);
+    if (this.#modesSinceComplete?.has(machine.app?.mode ?? "") === false) {
+      this.#totals.revertCount += 1;
+    }
     if (!isBad) return;
     this.#reached.add(machine);
     this.#totals.badStartCount += 1;
@@ -175,7 +189,9 @@ export class World {
       this.#events = this.#events.filter((other) => other !== event);
       this.#activeAtS = this.nowS;
       event.act();
+      for (const { prefix } of this.machines) this.#modesSinceComplete?.add(this.#modeOf(prefix));
     }
+    if (!this.isComplete) this.#noteCompletion();
     for (const machine of this.machines) machine.step((this.nowS * 2 + machine.number) % 2 === 0);
     for (const { agent, metaOf } of this.#liars) {
       agent.register({ ID: "orders-80", Name: "orders", Meta: metaOf(), Checks: [] });
@@ -194,6 +210,23 @@ export class World {
       return leftMode !== undefined && isGood && this.machine(at).worksWith(leftMode);
     });
     if (takenOut.length >= 2 && this.nowS - this.#outageAtS > TAIL_S) this.#totals.gapS += STEP_S;
+  }
+
+  /** A rollout is complete once the catalog shows that all live instances have applied it. */
+  #noteCompletion(): void {
+    const mode = this.#modeOf(PREFIXES[0]);
+    if (!this.live.every(({ app, prefix }) => app?.mode === mode && prefix === PREFIXES[0])) return;
+
+    const { revision } = this.servers;
+    const hasApplied = ({ agent }: Machine): boolean => {
+      const { result, trying } = runMetadataOf(this.servers.entryOf(agent.node)?.Service.Meta);
+      return result?.revision === revision && result.outcome === "applied" && !trying;
+    };
+    if (!this.live.every(hasApplied)) return;
+
+    this.log("the rollout is complete");
+    this.#completeIndex = this.servers.index;
+    this.#modesSinceComplete = new Set([mode]);
   }
 
   /** Runs until no app has started for a while, or for about an hour. */

@@ -1,0 +1,126 @@
+/**
+ * A complete rollout is final, and the catalog reveals nothing about its values.
+ *
+ * @module-tag extended
+ */
+import { describe, expect, test } from "vitest";
+import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
+import { exchangeBytes } from "../../../src/http/testkit.ts";
+import { revisionOf, RUN_META, settingsOf } from "../../../src/status/index.ts";
+import { PREFIX, startOrders, startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
+import { statusOf } from "./status-of.ts";
+
+async function rollOut(cluster: OrdersCluster, mode: string): Promise<void> {
+  await cluster.set("mode", mode);
+  await cluster.clock.run(20_000);
+  expect((await cluster.rollout()).state).toBe("applied");
+}
+
+async function readKeys({ request }: OrdersCluster) {
+  const text = await request("GET", `kv/${PREFIX}?recurse`);
+  return JSON.parse(text) as { Key: string; ModifyIndex: number }[];
+}
+
+describe("after a complete rollout", () => {
+  test.each<[string, (wrapper: SimWrapper) => unknown]>([
+    ["an outage of the database", (one) => (one.interpret = () => "sick")],
+    ["a crash", (one) => one.apps.at(-1)?.exit({ kind: "exit", code: 3 })],
+    ["an exit with 0", (one) => one.apps.at(-1)?.exit({ kind: "exit", code: 0 })],
+    ["a power cut", (one) => one.kill()],
+  ])("%s doesn't bring the old settings back", async (_, strike) => {
+    await using cluster = await startOrders(2);
+    await rollOut(cluster, "v2");
+    const struck = [...cluster.wrappers];
+    for (const one of struck) strike(one);
+    await cluster.clock.run(40_000);
+
+    for (const one of struck) {
+      one.interpret = (mode) => mode;
+      if (!one.isRunning) cluster.restart(one);
+    }
+    await cluster.clock.run(5000);
+    expect(struck.map(({ modes }) => modes.join(" "))).toEqual(["v1 v2", "v1 v2"]);
+    expect(cluster.wrappers.map(({ servedMode }) => servedMode)).toEqual(["v2", "v2"]);
+  });
+
+  test("a change that fails during an outage of the database returns to its settings", async () => {
+    await using cluster = await startOrders(1);
+    await rollOut(cluster, "v2");
+    cluster.wrappers[0]!.interpret = () => "sick";
+    await cluster.clock.run(2500);
+    await cluster.set("mode", "v3");
+    await cluster.clock.run(20_000);
+    expect(cluster.wrappers[0]!.modes).toEqual(["v1", "v2", "v3", "v2"]);
+  });
+
+  test.each<[string, (wrapper: SimWrapper) => unknown]>([
+    ["fails its check", (one) => (one.interpret = () => "sick")],
+    ["crashes", (one) => one.apps.at(-1)?.exit({ kind: "exit", code: 3 })],
+  ])("status names the change and its undo if the app %s", async (_, strike) => {
+    await using cluster = await startOrders(1);
+    await rollOut(cluster, "v2");
+    const [key] = await readKeys(cluster);
+    await cluster.set(".note", "later");
+    expect(await statusOf(cluster)).not.toContain("rollcall undo");
+
+    strike(cluster.wrappers[0]!);
+    await cluster.clock.run(10_000);
+    expect(await statusOf(cluster)).toContain(
+      `changed recently, at index ${key?.ModifyIndex}. To revert: rollcall undo ${key?.ModifyIndex} `,
+    );
+  });
+
+  test("restoring the servers from a backup stops no app", async () => {
+    await using cluster = await startOrders(2);
+    await rollOut(cluster, "v2");
+    const { world, servers, clock, request } = cluster;
+    const { SecretID } = JSON.parse(await request("GET", "acl/token/self")) as { SecretID: string };
+    const exchange = (method: string, body = "") => {
+      const line = `${method} /v1/snapshot?token=${SecretID}`;
+      return clock.until(exchangeBytes(world.network.at("10.0.9.1"), servers[0]!.host, line, body));
+    };
+    expect((await exchange("PUT", (await exchange("GET")).body)).status).toBe(200);
+
+    await clock.run(90_000);
+    expect(cluster.wrappers.map(({ modes }) => modes.join(" "))).toEqual(["v1 v2", "v1 v2"]);
+    expect(await cluster.passingPorts()).toEqual([8001, 8002]);
+  });
+});
+
+test("an instance publishes the revision of its settings, and no hash of their values", async () => {
+  await using cluster = await startOrders(1);
+  for (const mode of ["v2", "crash", "v2"]) {
+    await cluster.set("mode", mode);
+    await cluster.clock.run(15_000);
+  }
+  const instances = await cluster.instances();
+  const { version } = settingsOf([["mode", Buffer.from("v2")]]);
+  expect(JSON.stringify(instances) + cluster.wrappers[0]!.log).not.toContain(version);
+  expect(instances[0]?.Service.Meta?.[RUN_META.version]).toBe(
+    revisionOf([{ prefix: PREFIX, entries: await readKeys(cluster) }]),
+  );
+});
+
+test.each([
+  ["runs", false],
+  ["is down", true],
+])(
+  "a key that -env excludes causes no trial, while the instance that failed %s",
+  async (_, isDown) => {
+    await using cluster = await startOrdersCluster();
+    const flags = [`-config=${PREFIX}`, "-env=MODE"];
+    const wrappers = [1, 2, 3].map(() => cluster.start({ flags }));
+    const findTrials = () => wrappers.flatMap((one) => (one.modes.includes("crash") ? one : []));
+    await cluster.clock.run(5000);
+    await cluster.set("mode", "crash");
+    await cluster.clock.run(12_000);
+    if (isDown) findTrials()[0]?.kill();
+
+    for (let count = 0; count < 5; count += 1) {
+      await cluster.set("note", String(count));
+      await cluster.clock.run(8000);
+    }
+    expect(findTrials().map(({ modes }) => modes.join(" "))).toEqual(["v1 crash v1"]);
+    expect((await cluster.rollout()).state).toBe(isDown ? "blocked" : "failed");
+  },
+);

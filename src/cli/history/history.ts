@@ -288,7 +288,7 @@ async function readCurrent(
       }));
   if (response.status === 404 || isPathRefused(response)) return undefined;
 
-  const [{ ModifyIndex = 0 } = {}] = [response.value() ?? []].flat();
+  const ModifyIndex = [response.value() ?? []].flat()[0]?.ModifyIndex ?? 0;
   // A development agent indents its responses.
   const compact = response.body.replaceAll(/\n\s*|("[^"\\]*(?:\\.[^"\\]*)*")| /g, "$1");
   return {

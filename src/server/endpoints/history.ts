@@ -96,8 +96,8 @@ async function readVersions(
       for (const change of changes) {
         const { Kind, Action, Name, previous } = change;
         if (++changeCount % CHANGES_PER_STEP === 0) await pause();
-        if (Kind !== "key" || Name !== name || versions.size >= maxVersions || isOmission(change))
-          continue;
+        if (Kind !== "key" || Name !== name || versions.size >= maxVersions) continue;
+        if (isOmission(change)) continue;
         // A lock raises the index of a value. So does a write in a gap, whose time is unknown.
         const isOwn =
           Action !== "deleted" &&

@@ -65,7 +65,7 @@ const MODULES = {
   "mesh/proxy-config": ["mesh/discovery-chain", "model", "encoding/go", "errors"],
   "mesh/intentions": ["model", "encoding/go", "model/filter", "errors"],
   api: ["model", "encoding/go", "errors"],
-  forward: ["api", "model", "encoding/go", ...BASE],
+  forward: ["api", "status", "model", "encoding/go", ...BASE],
   "mesh/proxy": ["api", "forward", "mesh/csr", "tls", "model", "encoding/go", ...BASE],
   "mesh/troubleshoot": [
     "mesh/api-gateway",

@@ -39,7 +39,11 @@ function setUp(
   });
   const list = (weights: Record<string, number>): void =>
     balancer.replace(
-      Object.entries(weights).map(([host, weight]) => ({ address: { host, port: 1 }, weight })),
+      Object.entries(weights).map(([host, weight]) => ({
+        address: { host, port: 1 },
+        weight,
+        isBackup: host === "backup",
+      })),
     );
   const start = async (waitMs = timeoutMs) => {
     const beganMs = clock.now();
@@ -201,4 +205,38 @@ test("does not blame an instance for a caller that gives up early", async () => 
   for (let i = 0; i < 3; i += 1) await expect(connect(10)).rejects.toThrow("timeout");
   expect(failures).toEqual([]);
   expect(await connect()).toMatchObject({ host: "a" });
+});
+
+test.each([
+  { primary: 450, host: "primary", delayMs: 450 },
+  { primary: 2900, host: "primary", delayMs: 2900 },
+  { primary: "refuses", host: "backup", delayMs: 0 },
+  { primary: "silent", host: "backup", delayMs: 3000 },
+] as const)("uses the $host beside a primary that answers with $primary", async (row) => {
+  const { primary, ...expected } = row;
+  const { list, connect } = setUp({ primary });
+  list({ backup: 1, primary: 1 });
+  for (let i = 0; i < 3; i += 1) expect(await connect()).toMatchObject(expected);
+});
+
+test("uses a primary again as soon as it accepts, although it has just refused", async () => {
+  const behaviors: Record<string, Behavior> = { primary: "refuses" };
+  const { list, connect } = setUp(behaviors);
+  list({ backup: 1, primary: 1 });
+  expect(await connect()).toMatchObject({ host: "backup" });
+  behaviors["primary"] = 0;
+  expect(await connect()).toMatchObject({ host: "primary" });
+});
+
+test("does not use a backup while one of several preferred instances is pending", async () => {
+  const { attempts, list, connect } = setUp({ slow: 900, bad: "refuses" });
+  list({ backup: 1, slow: 1, bad: 1 });
+  for (let i = 0; i < 4; i += 1) expect(await connect()).toMatchObject({ host: "slow" });
+  expect(attempts).not.toContain("backup");
+});
+
+test("waits for a slow instance until the deadline if it has no backup", async () => {
+  const { list, connect } = setUp({ slow: 9000 }, 10_000, { isCancelable: true });
+  list({ slow: 1 });
+  expect(await connect()).toMatchObject({ host: "slow", delayMs: 9000 });
 });

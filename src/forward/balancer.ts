@@ -10,15 +10,18 @@
  *   link.
  * - So is an instance that closes a new connection without a response, as a proxy does whose app is
  *   down. It never has an open connection, so it would otherwise get every new one.
- * - A backup instance comes after the others, except those that are tried last for these reasons.
- * - A draining instance comes after all others, even those that have refused, because connections
- *   that it accepts may be reset. Of several, the latest to announce that comes last.
+ * - A draining instance comes after those too, because connections that it accepts may be reset. Of
+ *   several, the latest to announce that comes last.
+ * - These rules only order the instances of one rank. A backup gets a connection only after each
+ *   preferred instance has refused that connection, or stayed silent for three seconds.
  */
 import type { Duplex } from "node:stream";
 import { messageOf } from "../errors/index.ts";
 import {
+  deadlineSignal,
   firstSuccess,
   hostPort,
+  ioTimeout,
   STAGGER_MS,
   type Clock,
   type IpAddress,
@@ -26,6 +29,8 @@ import {
 } from "../platform/index.ts";
 
 const AVOID_MS = 10_000;
+/** How long a backup waits for a silent preferred instance. It covers a lost packet. */
+const PREFERRED_TIMEOUT_MS = 3000;
 /** An instance that closes a connection later than this may only have found it idle. */
 const EARLY_CLOSE_MS = 1000;
 
@@ -70,9 +75,12 @@ interface Backend<T> {
 }
 
 /** The state that the attempts for one connection share. */
-interface Race {
+interface Race<T> {
   /** When the attempt that has succeeded was started; Infinity until one has. */
   winnerStartedAtMs: number;
+  readonly tried: Set<Backend<T>>;
+  /** The pending attempts at preferred instances. */
+  preferredCount: number;
 }
 
 export class Balancer<T extends Target> {
@@ -80,6 +88,7 @@ export class Balancer<T extends Target> {
   /** The listed backends, and earlier ones that had connections at the last change, by address. */
   readonly #known = new Map<string, Backend<T>>();
   #listed: ReadonlySet<Backend<T>> = new Set();
+  #hasBackup = false;
 
   constructor(options: BalancerOptions<T>) {
     this.#options = options;
@@ -91,6 +100,7 @@ export class Balancer<T extends Target> {
 
   /** Sets the targets of further attempts. Open connections stay. */
   replace(targets: readonly T[]): void {
+    this.#hasBackup = targets.some(({ isBackup }) => isBackup);
     this.#listed = new Set(
       targets.map((target) => {
         const key = hostPort(target.address);
@@ -117,13 +127,12 @@ export class Balancer<T extends Target> {
    * @throws the error of the last attempt if all have failed, or the signal's reason
    */
   async connect(signal: AbortSignal): Promise<Connection> {
-    const tried = new Set<Backend<T>>();
-    const race: Race = { winnerStartedAtMs: Infinity };
+    const race: Race<T> = { winnerStartedAtMs: Infinity, tried: new Set(), preferredCount: 0 };
     // Unlike a generator, this can continue after its end, when the list has got a new target.
     const next = (): IteratorResult<Backend<T>> => {
-      const backend = this.#pick(tried);
+      const backend = this.#pick(race);
       if (backend === undefined) return { done: true, value: undefined };
-      tried.add(backend);
+      race.tried.add(backend);
       return { value: backend };
     };
 
@@ -143,7 +152,7 @@ export class Balancer<T extends Target> {
     return Math.min(STAGGER_MS, this.#options.timeoutMs / 2);
   }
 
-  async #attempt(backend: Backend<T>, race: Race, signal: AbortSignal): Promise<Connection> {
+  async #attempt(backend: Backend<T>, race: Race<T>, signal: AbortSignal): Promise<Connection> {
     const { clock, dial, onFailure } = this.#options;
     let [isSilent, isReleased] = [false, false];
     const startedAtMs = clock.now();
@@ -156,13 +165,20 @@ export class Balancer<T extends Target> {
       onFailure(backend.target, reason);
     };
 
+    const isPreferred = backend.target.isBackup !== true;
+    using deadline =
+      isPreferred && this.#hasBackup
+        ? deadlineSignal(clock, PREFERRED_TIMEOUT_MS, { signal, timeoutError: ioTimeout })
+        : undefined;
+
+    if (isPreferred) race.preferredCount += 1;
     backend.connectionCount += 1;
     using _timer = clock.after(this.#staggerMs, () => {
       isSilent = true;
       backend.silentCount += 1;
     });
     try {
-      const stream = await dial(backend.target, signal);
+      const stream = await dial(backend.target, deadline?.signal ?? signal);
       backend.avoidUntilMs = 0;
       race.winnerStartedAtMs = startedAtMs;
       const earlyUntilMs = clock.now() + EARLY_CLOSE_MS;
@@ -180,17 +196,18 @@ export class Balancer<T extends Target> {
       throw error;
     } finally {
       if (isSilent) backend.silentCount -= 1;
+      if (isPreferred) race.preferredCount -= 1;
     }
   }
 
-  #pick(tried: ReadonlySet<Backend<T>>): Backend<T> | undefined {
+  #pick({ tried, preferredCount }: Race<T>): Backend<T> | undefined {
     const { clock, random, drainEndOf = () => 0 } = this.#options;
     const nowMs = clock.now();
     const isAvoided = (one: Backend<T>): boolean => one.silentCount > 0 || one.avoidUntilMs > nowMs;
     const order = (a: Backend<T>, b: Backend<T>): number =>
+      Number(a.target.isBackup === true) - Number(b.target.isBackup === true) ||
       drainEndOf(a.target) - drainEndOf(b.target) ||
       Number(isAvoided(a)) - Number(isAvoided(b)) ||
-      Number(a.target.isBackup === true) - Number(b.target.isBackup === true) ||
       a.connectionCount * b.target.weight - b.connectionCount * a.target.weight;
 
     let best: Backend<T> | undefined;
@@ -206,7 +223,7 @@ export class Balancer<T extends Target> {
       tiedWeight = difference < 0 ? weight : tiedWeight + weight;
       if (difference < 0 || random.float() * tiedWeight < weight) best = backend;
     }
-    return best;
+    return best?.target.isBackup === true && preferredCount > 0 ? undefined : best;
   }
 }
 

@@ -10,6 +10,7 @@ import {
   type Logger,
   type Platform,
 } from "../platform/index.ts";
+import type { InstanceConnections } from "./instance-connections.ts";
 import { InstanceReader, type InstanceList } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
 import { withoutListener } from "./own-address.ts";
@@ -33,12 +34,13 @@ export interface FollowOptions {
   readonly file: StateFile | undefined;
   /** Receives each list. While the agent cannot be read, the last list stays in use. */
   readonly onList: (list: InstanceList) => void;
+  readonly connections: InstanceConnections;
 }
 
 /** Follows the instances until `signal` aborts. Never rejects. */
 export async function followInstances(options: FollowOptions, signal: AbortSignal): Promise<void> {
   const { clock, random } = options.platform;
-  await using saved = new SavedInstances(options.file);
+  await using saved = new SavedInstances(clock, options.file);
   // A disk that hangs must not keep the upstream from starting.
   let earlier: readonly Instance[] = [];
   await waitAtMost(
@@ -46,7 +48,9 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
     FIRST_ANSWER_MS / 2,
     saved.load().then((all) => void (earlier = all)),
   );
-  const reader = new InstanceReader({ ...options, clock }, earlier);
+  const { connections } = options;
+  const connected = () => connections.instances();
+  const reader = new InstanceReader({ ...options, clock, connected }, earlier);
   const publisher = new Publisher(options);
 
   // The saved list can name a former primary, so it is used only if the agent does not answer.
@@ -54,7 +58,9 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
   const usable = await publisher.filter(earlier).catch(() => []);
   const savedList = { state: "saved", instances: usable } as const;
   const useSaved = (): void => {
-    if (!publisher.hasList && savedList.instances.length > 0) publisher.publish(savedList);
+    if (publisher.hasList || savedList.instances.length === 0) return;
+    reader.noteOutage({ hasAgentAnswered: false });
+    publisher.publish(savedList);
   };
   using _timer = clock.after(FIRST_ANSWER_MS, useSaved);
 
@@ -66,8 +72,9 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
       beganMs = clock.now();
       const list = await reader.read({ index, allowsStale }, signal);
       publisher.publish({ state: list.state, instances: await publisher.filter(list.instances) });
+      connections.cutOff(list.demoted, list.instances);
       // After a restart, saved instances would count as those that were healthy last.
-      if (list.state !== "fail-open") saved.save(list.instances);
+      if (list.state !== "fail-open") await saved.save(list.instances);
       allowsStale = false;
       return list.index;
     },
@@ -76,6 +83,8 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
       return pause(clock, beganMs + intervalMs - clock.now(), signal);
     },
     onError: (error) => {
+      const isUnreachable = error instanceof RollcallError && error.code === "net/dial";
+      reader.noteOutage({ hasAgentAnswered: !isUnreachable });
       useSaved();
       publisher.reportFailure(error);
       allowsStale = !publisher.hasList;
@@ -106,7 +115,7 @@ class Publisher {
   /** Leaves out the instances whose connections would come back to the listener. */
   async filter(instances: readonly Instance[]): Promise<readonly Instance[]> {
     const { platform, settings, logger } = this.#options;
-    const others = await withoutListener(platform.network, settings.listen, instances);
+    const others = await withoutListener(platform, settings.listen, instances);
     const skips = others.length < instances.length;
     if (skips && !this.#hasSkipped) {
       logger.warn("Skipping an instance that has the address of the local port", this.#fields);

@@ -13,29 +13,22 @@
 import { Api, type ApiRequest, type ApiResponse, type QueryOf } from "../api/index.ts";
 import { refused, RollcallError } from "../errors/index.ts";
 import { deadlineSignal, type Clock } from "../platform/index.ts";
-import {
-  hasAgent,
-  hasTag,
-  isCritical,
-  isPassing,
-  isRuledOut,
-  keyOf,
-  toInstance,
-  type Entry,
-  type Instance,
-} from "./instance.ts";
+import { EntryDecoder } from "./entry-decoder.ts";
+import { mapInPortions } from "./in-portions.ts";
+import { hasTag, keyOf, scopeOf, type Entry, type Instance } from "./instance.ts";
+import { LOST_MAX_MS, MissingInstances, type Remembered } from "./missing-instances.ts";
 import type { UpstreamSettings } from "./upstream-settings.ts";
 
 /** The longest wait of a blocking query. New permissions of a token do not end the wait. */
 const WAIT_S = 30;
-/** The wait while all instances are failing. Turning fail-open on or off does not end it either. */
-const FAILING_WAIT_S = 5;
+/**
+ * The wait while instances are failing or missing. Neither turning fail-open on or off nor the
+ * expiry of a missing instance ends it.
+ */
+const SHORT_WAIT_S = LOST_MAX_MS / 1000;
 /** Covers the longer wait, its jitter, and the 7 s for which an agent waits for a leader. */
 const REQUEST_TIMEOUT_MS = (WAIT_S + 15) * 1000;
-/** How long an instance stays usable after its agent has left the cluster. */
-const LEFT_MAX_MS = 600_000;
-/** How long such an agent has after its return to register the instance again. */
-const RETURNED_MAX_MS = 30_000;
+const DEMOTION_TIMEOUT_MS = 1000;
 
 /** The datacenter or the peer to ask, and whether any server may answer. */
 type Scope = Pick<QueryOf<"GET /v1/health/service/:service">, "dc" | "peer" | "stale">;
@@ -46,6 +39,8 @@ export interface InstanceReaderOptions {
   readonly settings: UpstreamSettings;
   /** Whether the instances are the service's sidecars. Only passing sidecars are ever used. */
   readonly isMesh: boolean;
+  /** Returns the instances with open or pending connections. */
+  readonly connected: () => Iterable<Instance>;
 }
 
 export interface InstanceList {
@@ -69,17 +64,14 @@ export interface InstanceList {
   readonly instances: readonly Instance[];
 }
 
-/** An instance of the latest list. */
-interface Remembered {
-  readonly instance: Instance;
-  /** Whether this process has seen the instance on a node with an agent. */
-  readonly hasAgent: boolean;
-  /** When the instance stops being usable, if it has left the catalog together with its node. */
-  readonly expiresAtMs?: number;
+export interface Reading extends InstanceList {
+  /** The index for the next read. */
+  readonly index: number;
+  /** Those of the connected instances that are still registered, but have lost the selected tag. */
+  readonly demoted: ReadonlySet<Instance>;
 }
 
 interface Lookup {
-  readonly service: string;
   /** The usable entries. */
   readonly healthy: readonly Entry[];
   /** Whether the usable entries have a warning, because none is passing. */
@@ -93,42 +85,60 @@ interface Lookup {
 export class InstanceReader {
   readonly #options: InstanceReaderOptions;
   readonly #api = new Api((request) => this.#send(request));
+  readonly #decoder: EntryDecoder;
+  readonly #missing: MissingInstances;
   #latest: readonly Remembered[];
   /**
    * The instances in use because the service fails open, or undefined unless all are failing. They
    * stay out of `#latest`, so that they go when fail-open is turned off.
    */
   #failing: readonly Instance[] | undefined;
+  #hadOutage = false;
 
   /** @param saved the latest list of an earlier run */
   constructor(options: InstanceReaderOptions, saved: readonly Instance[]) {
     this.#options = options;
-    this.#latest = saved.map((instance) => ({ instance, hasAgent: false }));
+    this.#decoder = new EntryDecoder(options.clock);
+    this.#missing = new MissingInstances(options.clock, this.#api);
+    this.#latest = saved.map((instance) => ({
+      instance,
+      key: keyOf(instance),
+      agent: "none",
+      hasWrapper: false,
+    }));
+  }
+
+  /** Notes that the last list has been in use without the cluster. */
+  noteOutage({ hasAgentAnswered }: { readonly hasAgentAnswered: boolean }): void {
+    this.#hadOutage = true;
+    if (!hasAgentAnswered) this.#missing.noteLostAgent();
   }
 
   /**
-   * Returns the current list, and the index for the next read. An index other than 0 makes the read
-   * wait for a change.
+   * Returns the current list. An index other than 0 makes the read wait for a change.
    *
    * @throws {Error} if the list cannot be read
    */
   async read(
     { index, allowsStale }: { readonly index: number; readonly allowsStale: boolean },
     signal: AbortSignal,
-  ): Promise<InstanceList & { readonly index: number }> {
+  ): Promise<Reading> {
     const { kind, datacenter } = this.#options.settings;
     const query = { dc: datacenter || undefined, stale: allowsStale };
     const lookup = await (kind === "service"
       ? this.#lookUpService(query, index, signal)
       : this.#executeQuery(query, signal));
+    // A lower index means that the servers have restored a backup.
+    if (this.#hadOutage || lookup.index < index) this.#missing.noteIncompleteCatalog();
+    this.#hadOutage = false;
 
-    const { service, isWarning = false } = lookup;
-    const healthy = lookup.healthy.map((entry) => remember(entry, service, isWarning));
+    const { isWarning = false } = lookup;
+    const healthy = isWarning ? lookup.healthy.map(asBackup) : lookup.healthy;
     const isFinal = healthy.length > 0 || this.#options.isMesh;
     const hadInstances = this.#latest.length > 0;
-    const keys = new Set(healthy.map(({ instance }) => keyOf(instance)));
+    const keys = new Set(isWarning ? healthy.map(({ key }) => key) : []);
     const candidates = this.#latest.filter(
-      ({ instance }) => !isFinal || (isWarning && !instance.isBackup && !keys.has(keyOf(instance))),
+      ({ instance, key }) => !isFinal || (isWarning && !instance.isBackup && !keys.has(key)),
     );
     const kept = await this.#review(candidates, lookup.all, signal);
     this.#latest = [...kept, ...healthy];
@@ -140,34 +150,37 @@ export class InstanceReader {
 
     const isFailing = !isFinal && (lookup.all ?? []).length > 0;
     this.#failing = isFailing ? await this.#readFailingOpen(query, signal) : undefined;
+    const common = { index: lookup.index, demoted: await this.#findDemoted(lookup, signal) };
     if (this.#failing !== undefined && this.#failing.length > 0) {
-      return { state: "fail-open", instances: this.#failing, index: lookup.index };
+      return { state: "fail-open", instances: this.#failing, ...common };
     }
 
     const instances = this.#latest.map(({ instance }) => instance);
     const withoutAny = lookup.exists ? "unhealthy" : "unknown";
     const withHealthy = isWarning ? "warning" : "healthy";
     const withoutKept = healthy.length > 0 ? withHealthy : withoutAny;
-    const state = kept.length > 0 ? "last-healthy" : withoutKept;
-    return { state, instances, index: lookup.index };
+    return { state: kept.length > 0 ? "last-healthy" : withoutKept, instances, ...common };
   }
 
   async #lookUpService(scope: Scope, index: number, signal: AbortSignal): Promise<Lookup> {
     const { settings, isMesh } = this.#options;
     const { name, tag } = settings;
-    const wait = `${this.#failing === undefined ? WAIT_S : FAILING_WAIT_S}s`;
+    const isSettled =
+      this.#failing === undefined && this.#latest.every((one) => one.expiresAtMs === undefined);
+    const wait = `${isSettled ? WAIT_S : SHORT_WAIT_S}s`;
     const query = index === 0 ? scope : { ...scope, index, wait };
     // The agent could select by tag and status. But the result would not tell why an instance is
     // missing, and whether the ACLs have really hidden one.
     const endpoint = `GET /v1/health/${isMesh ? "connect" : "service"}/:service` as const;
     const response = await this.#api.request(endpoint, { path: name, query, signal });
-    const all = this.#requireVisible(response, response.value());
+    const all = await this.#decoder.decodeHealth(response, name);
+    this.#requireVisible(response, all);
 
-    const usable = all.filter((entry) => hasTag(entry, tag) && !isCritical(entry));
-    const isWarning = !isMesh && !usable.some(isPassing);
-    const healthy = isWarning ? usable : usable.filter(isPassing);
-    const exists = all.length > 0;
-    return { service: name, healthy, isWarning, all, exists, index: Number(response.index) };
+    const usable = all.filter((one) => one.status !== "critical" && hasTag(one.instance, tag));
+    const passing = usable.filter(({ status }) => status === "passing");
+    const isWarning = !isMesh && passing.length === 0;
+    const healthy = isWarning ? usable : passing;
+    return { healthy, isWarning, all, exists: all.length > 0, index: Number(response.index) };
   }
 
   /** Returns no instance unless the service fails open. A Consul agent ignores the parameter. */
@@ -175,12 +188,7 @@ export class InstanceReader {
     const { name, tag } = this.#options.settings;
     const query = { ...scope, tag: tag || undefined, passing: true, "fail-open": true };
     try {
-      const entries = await this.#api.call("GET /v1/health/service/:service", {
-        path: name,
-        query,
-        signal,
-      });
-      return (entries ?? []).map((entry) => toInstance(entry, name));
+      return (await this.#readEntries(name, query, signal)).map(({ instance }) => instance);
     } catch {
       // An error would keep the earlier list in use, which can name an instance that has failed.
       return this.#failing ?? [];
@@ -197,22 +205,21 @@ export class InstanceReader {
     const response = await this.#api.request("GET /v1/query/:query/execute", request);
     if (response.status === 404) {
       this.#latest = [];
-      return { service: "", healthy: [], exists: false, index: 0 };
+      return { healthy: [], exists: false, index: 0 };
     }
 
-    const { Service, Nodes } = response.value();
-    const healthy = this.#requireVisible(response, Nodes);
-    return { service: Service, healthy, exists: true, index: 0 };
+    const healthy = await this.#decoder.decodeQuery(response);
+    this.#requireVisible(response, healthy);
+    return { healthy, exists: true, index: 0 };
   }
 
   /** @throws {RollcallError} if the ACLs have emptied the result, and there is a list to keep */
-  #requireVisible({ isPartial }: ApiResponse, entries: readonly Entry[] | null): readonly Entry[] {
+  #requireVisible({ isPartial }: ApiResponse, entries: readonly Entry[]): void {
     const hasList = this.#latest.length > 0 || (this.#failing ?? []).length > 0;
-    if (isPartial && (entries ?? []).length === 0 && hasList) {
+    if (isPartial && entries.length === 0 && hasList) {
       const text = "the token needs service:read on the service, and node:read on its nodes";
       throw new RollcallError("request/forbidden", text);
     }
-    return entries ?? [];
   }
 
   /** Returns those of the earlier instances that can still be tried. */
@@ -224,48 +231,76 @@ export class InstanceReader {
     const { settings, clock } = this.#options;
     const first = earlier[0]?.instance;
     if (first === undefined) return [];
-    const { service } = first;
-    const request = { path: service, query: scopeOf(first), signal };
-    const all = known ?? (await this.#api.call("GET /v1/health/service/:service", request));
-    const entries = new Map((all ?? []).map((one) => [keyOf(toInstance(one, service)), one]));
+    const entries = await this.#entriesBeside(first, known, signal);
 
     const kept: Remembered[] = [];
-    for (const previous of earlier) {
-      const entry = entries.get(keyOf(previous.instance));
-      if (entry === undefined) {
-        const expiresAtMs = await this.#findExpiry(previous, signal);
-        if (expiresAtMs > clock.now()) kept.push({ ...previous, expiresAtMs });
-        continue;
-      }
+    const missing: Remembered[] = [];
+    await mapInPortions(clock, earlier, (previous) => {
+      const entry = entries.get(previous.key);
+      if (entry === undefined) return missing.push(previous);
 
       // The conditions of a prepared query are unknown, so any change of tags counts. If no check
       // is critical, the query has left the instance out for another reason, such as its metadata.
-      const current = remember(entry, service, previous.instance.isBackup === true);
+      const { instance } = entry;
       const isSelected =
         settings.kind === "service"
-          ? hasTag(entry, settings.tag)
-          : isCritical(entry) &&
-            current.instance.tags.join("\n") === previous.instance.tags.join("\n");
-      if (isSelected && !isRuledOut(entry)) kept.push(current);
-    }
-    return kept;
+          ? hasTag(instance, settings.tag)
+          : entry.status === "critical" &&
+            instance.tags.join("\n") === previous.instance.tags.join("\n");
+      if (!isSelected || entry.isRuledOut) return undefined;
+      return kept.push(previous.instance.isBackup === true ? asBackup(entry) : entry);
+    });
+    return [...kept, ...(await this.#missing.review(missing, signal))];
   }
 
   /**
-   * Returns the time until which an instance that is missing from the catalog stays usable. A
-   * client agent leaves the cluster when it is stopped, which removes its node from the catalog. If
-   * the node is still there, the instance itself was deregistered.
+   * Finds the connected instances that have lost the selected tag. For a prepared query, these are
+   * the instances that have lost any tag, and that it leaves out although they are passing.
    */
-  async #findExpiry(missing: Remembered, signal: AbortSignal): Promise<number> {
-    if (!missing.hasAgent) return -Infinity;
-    const { instance, expiresAtMs } = missing;
-    const request = { path: instance.node, query: scopeOf(instance), signal };
-    const response = await this.#api.request("GET /v1/catalog/node/:node", request);
-    const nowMs = this.#options.clock.now();
-    const hasLeft = response.value() === null && !response.isPartial;
-    if (hasLeft) return expiresAtMs ?? nowMs + LEFT_MAX_MS;
-    // A node that returns is in the catalog before its services are.
-    return Math.min(expiresAtMs ?? -Infinity, nowMs + RETURNED_MAX_MS);
+  async #findDemoted(lookup: Lookup, signal: AbortSignal): Promise<ReadonlySet<Instance>> {
+    const { settings, clock, isMesh, connected } = this.#options;
+    const { kind, tag } = settings;
+    const demoted = new Set<Instance>();
+    if (isMesh || (kind === "service" && tag === "")) return demoted;
+
+    const selected = new Set(lookup.healthy.map(({ key }) => key));
+    // A prepared query that has failed over can have connections to several datacenters.
+    const catalogs = new Map<string, Instance[]>();
+    await mapInPortions(clock, [...connected()], (instance) => {
+      if (instance.tags.length === 0 || selected.has(keyOf(instance))) return;
+      const name = JSON.stringify([instance.service, scopeOf(instance)]);
+      if (catalogs.get(name)?.push(instance) === undefined) catalogs.set(name, [instance]);
+    });
+
+    for (const instances of catalogs.values()) {
+      // A datacenter that is down must not delay the list of the one that has replaced it.
+      using deadline = deadlineSignal(clock, DEMOTION_TIMEOUT_MS, { signal });
+      const reading = this.#entriesBeside(instances[0]!, lookup.all, deadline.signal);
+      const entries = await reading.catch(() => undefined);
+      await mapInPortions(clock, instances, (instance) => {
+        const entry = entries?.get(keyOf(instance));
+        if (entry === undefined || (kind !== "service" && entry.status !== "passing")) return;
+        const tags = kind === "service" ? [tag] : instance.tags;
+        if (tags.some((one) => !hasTag(entry.instance, one))) demoted.add(instance);
+      });
+    }
+    return demoted;
+  }
+
+  /** Returns the entries of an instance's service by key. Reads them unless they are known. */
+  async #entriesBeside(
+    instance: Instance,
+    known: readonly Entry[] | undefined,
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<string, Entry>> {
+    const all = known ?? (await this.#readEntries(instance.service, scopeOf(instance), signal));
+    return new Map(all.map((entry) => [entry.key, entry]));
+  }
+
+  async #readEntries(path: string, query: Scope, signal: AbortSignal): Promise<readonly Entry[]> {
+    const request = { path, query, signal };
+    const response = await this.#api.request("GET /v1/health/service/:service", request);
+    return new EntryDecoder(this.#options.clock).decodeHealth(response, path);
   }
 
   async #send({ signal, ...request }: ApiRequest): Promise<ApiResponse> {
@@ -278,10 +313,7 @@ export class InstanceReader {
   }
 }
 
-const remember = (entry: Entry, service: string, isBackup: boolean): Remembered => ({
-  instance: { ...toInstance(entry, service), isBackup },
-  hasAgent: hasAgent(entry),
+const asBackup = (entry: Entry): Entry => ({
+  ...entry,
+  instance: { ...entry.instance, isBackup: true },
 });
-
-const scopeOf = ({ peer, datacenter }: Instance): Scope =>
-  peer === "" ? { dc: datacenter } : { peer };

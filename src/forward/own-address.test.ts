@@ -17,9 +17,10 @@ test.each([
   ["::", "10.0.0.5", 80, true],
   ["0.0.0.0", "10.0.0.6", 80, false],
 ])("a listener on %s:80 is the instance %s:%i: %s", async (own, host, port, isSkipped) => {
-  const network = simPlatform({ seed: 1 }).network.at("10.0.0.5");
+  const { clock, network } = simPlatform({ seed: 1 });
+  const platform = { clock, network: network.at("10.0.0.5") };
   const other = { address: { host: "10.0.0.9", port: 80 }, weight: 1 };
   const targets = [{ address: { host, port }, weight: 1 }, other];
-  const kept = await withoutListener(network, { host: own, port: 80 }, targets);
+  const kept = await withoutListener(platform, { host: own, port: 80 }, targets);
   expect(kept).toEqual(isSkipped ? [other] : targets);
 });

@@ -1,6 +1,7 @@
 /** Finds the instances that are the local port itself, which would forward to itself forever. */
-import type { IpAddress, Network } from "../platform/index.ts";
+import type { IpAddress, Platform } from "../platform/index.ts";
 import type { Target } from "./balancer.ts";
+import { mapInPortions } from "./in-portions.ts";
 
 const isWildcard = (host: string): boolean => host === "0.0.0.0" || host === "::";
 
@@ -13,7 +14,7 @@ function destinationOf(host: string): string {
 
 /** Returns the targets whose connections do not arrive at `listen`. */
 export async function withoutListener<T extends Target>(
-  network: Network,
+  { network, clock }: Pick<Platform, "network" | "clock">,
   listen: IpAddress,
   targets: readonly T[],
 ): Promise<readonly T[]> {
@@ -27,11 +28,11 @@ export async function withoutListener<T extends Target>(
     listensOnAll ? network.interfaces().map(({ address }) => address) : await resolve(listen.host),
   );
   const isOwn = (ip: string): boolean => own.has(ip) || (listensOnAll && ip.startsWith("127."));
-  const isListener = await Promise.all(
-    targets.map(
-      async ({ address: { host, port } }) =>
-        port === listen.port && (await resolve(host)).some(isOwn),
-    ),
-  );
-  return targets.filter((_, at) => isListener[at] !== true);
+  const listeners = new Set<T>();
+  const checks = await mapInPortions(clock, targets, async (target) => {
+    const { host, port } = target.address;
+    if (port === listen.port && (await resolve(host)).some(isOwn)) listeners.add(target);
+  });
+  await Promise.all(checks);
+  return targets.filter((target) => !listeners.has(target));
 }

@@ -1,13 +1,11 @@
 /** Keeps the latest instances of an upstream, for a start while the agent or servers are down. */
 import { bool, int, jsonDecoder, list, struct, text } from "../model/index.ts";
-import { SerialQueue } from "../platform/index.ts";
-import { keyOf, type Instance } from "./instance.ts";
+import type { Clock, SavedFile } from "../platform/index.ts";
+import { mapInPortions } from "./in-portions.ts";
+import type { Instance } from "./instance.ts";
 
-/** A file that outlasts the process. Its functions never reject. */
-export interface StateFile {
-  read(): Promise<string | undefined>;
-  write(text: string): Promise<void>;
-}
+/** A file that outlasts the process. */
+export type StateFile = Pick<SavedFile, "read" | "save" | typeof Symbol.asyncDispose>;
 
 const decodeSaved = jsonDecoder(
   list(
@@ -27,20 +25,22 @@ const decodeSaved = jsonDecoder(
 );
 
 export class SavedInstances implements AsyncDisposable {
+  readonly #clock: Clock;
   readonly #file: StateFile | undefined;
-  readonly #writes = new SerialQueue();
-  #latest = "[]";
-  #isQueued = false;
+  /** The content of the file. Undefined if it could not be read, so that any list replaces it. */
+  #latest: string | undefined;
 
   /** @param file undefined saves nothing */
-  constructor(file: StateFile | undefined) {
+  constructor(clock: Clock, file: StateFile | undefined) {
+    this.#clock = clock;
     this.#file = file;
   }
 
   /** Returns the saved instances. A file that is missing or damaged has none. */
   async load(): Promise<readonly Instance[]> {
-    this.#latest = (await this.#file?.read()) ?? "[]";
     try {
+      const bytes = await this.#file?.read();
+      this.#latest ??= bytes === undefined ? "[]" : new TextDecoder().decode(bytes);
       const saved = decodeSaved(this.#latest) ?? [];
       return saved.map((one) => ({
         ...one,
@@ -53,24 +53,19 @@ export class SavedInstances implements AsyncDisposable {
   }
 
   /** Saves the instances in the background, if they have changed. A slow disk skips lists. */
-  save(instances: readonly Instance[]): void {
+  async save(instances: readonly Instance[]): Promise<void> {
     const file = this.#file;
     if (file === undefined) return;
+    const texts = await mapInPortions(this.#clock, instances, (one) => JSON.stringify(one));
     // A prepared query shuffles its result each time.
-    const json = JSON.stringify(instances.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)));
+    const json = `[${texts.toSorted().join(",")}]`;
     if (json === this.#latest) return;
     this.#latest = json;
-
-    if (this.#isQueued) return;
-    this.#isQueued = true;
-    void this.#writes.run(() => {
-      this.#isQueued = false;
-      return file.write(this.#latest);
-    });
+    void file.save(() => Buffer.from(json));
   }
 
   /** Waits for the last write. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#writes.run(() => Promise.resolve());
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#file?.[Symbol.asyncDispose]();
   }
 }

@@ -1,7 +1,7 @@
 /**
  * The local port of one upstream. Apps connect to it, and it passes each connection on to an
  * instance. Nothing is retried after the first byte, and open connections stay when their instance
- * leaves the list.
+ * leaves the list, unless it has lost the selected tag.
  */
 import type { Duplex } from "node:stream";
 import type { Api } from "../api/index.ts";
@@ -21,12 +21,16 @@ import { Balancer, type Connection } from "./balancer.ts";
 import type { ConnectionSlots } from "./connection-slots.ts";
 import type { DrainingInstances } from "./draining-instances.ts";
 import { FIRST_ANSWER_MS, followInstances } from "./follow-instances.ts";
+import { InstanceConnections } from "./instance-connections.ts";
 import type { InstanceList } from "./instance-reader.ts";
 import type { Instance } from "./instance.ts";
 import { relay } from "./relay.ts";
 import type { StateFile } from "./saved-instances.ts";
 import type { Traffic } from "./traffic.ts";
 import { labelOf, type UpstreamSettings } from "./upstream-settings.ts";
+
+/** How often a message is logged in a minute, for different instances or errors. */
+const LINES_PER_MINUTE = 10;
 
 export interface UpstreamOptions {
   readonly platform: Platform;
@@ -50,6 +54,11 @@ export class Upstream implements AsyncDisposable {
   readonly #options: UpstreamOptions;
   readonly #balancer: Balancer<Instance>;
   readonly #repeats: RepeatLimit;
+  /** The number of lines with each message since `sinceMs`, which is at most a minute ago. */
+  readonly #lineCounts = new Map<string, { readonly sinceMs: number; count: number }>();
+  readonly #connections = new InstanceConnections((instance) =>
+    this.#log("warn", "An instance has lost its tag; closing its connections", { instance }),
+  );
   readonly #stopped = new AbortController();
   readonly #clients = new Set<Duplex>();
   /** Called at the first list. */
@@ -68,11 +77,10 @@ export class Upstream implements AsyncDisposable {
       clock,
       random,
       timeoutMs: settings.connectTimeoutMs,
-      dial: async (instance, signal) =>
-        network.connect(
-          instance.address,
-          meshTls ? { signal, tls: meshTls(instance) } : { signal },
-        ),
+      dial: async (instance, signal) => {
+        const dialOptions = meshTls ? { signal, tls: meshTls(instance) } : { signal };
+        return this.#connections.track(instance, network.connect(instance.address, dialOptions));
+      },
       drainEndOf: (instance) => draining?.drainEndOf(instance) ?? 0,
       onFailure: ({ address }, error) =>
         this.#log("warn", "Cannot connect to an instance; preferring the others", {
@@ -102,8 +110,8 @@ export class Upstream implements AsyncDisposable {
       this.#balancer.replace(list.instances);
       for (const wake of this.#waiting) wake();
     };
-    const options = { ...this.#options, file, isMesh: meshTls !== undefined, onList };
-    this.#following = followInstances(options, this.#stopped.signal);
+    const own = { file, isMesh: meshTls !== undefined, onList, connections: this.#connections };
+    this.#following = followInstances({ ...this.#options, ...own }, this.#stopped.signal);
   }
 
   /** Returns the first list, or undefined if neither the agent nor the file has one in time. */
@@ -202,9 +210,17 @@ export class Upstream implements AsyncDisposable {
 
   /** Logs a failure, and an equal one at most once a minute. */
   #log(level: "warn" | "error", message: string, fields: Readonly<Record<string, string>>): void {
-    const { logger, settings } = this.#options;
+    const { logger, settings, platform } = this.#options;
+    const nowMs = platform.clock.now();
+    let lines = this.#lineCounts.get(message);
+    if (lines === undefined || nowMs - lines.sinceMs >= 60_000) {
+      this.#lineCounts.set(message, (lines = { sinceMs: nowMs, count: 0 }));
+    }
+    if (lines.count === LINES_PER_MINUTE) return;
+
     const admitted = this.#repeats.admit(message, ...Object.values(fields));
     if (admitted === undefined) return;
+    lines.count += 1;
     logger[level](message, { upstream: labelOf(settings), ...fields, ...admitted });
   }
 }

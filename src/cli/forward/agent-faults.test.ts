@@ -5,6 +5,7 @@
  */
 import { expect, test } from "vitest";
 import { ask, startApp, startForward } from "./testkit.ts";
+import { exchangeBytes } from "../../http/testkit.ts";
 import { startWorld } from "../../agent/simulation/world.testkit.ts";
 
 const DATABASE = `service {
@@ -31,7 +32,7 @@ async function setUp() {
     }
     return [...answers];
   };
-  return { ...cluster, clock, app, database, start, callFor };
+  return { ...cluster, clock, app, database, caller, start, callFor };
 }
 
 test.each(["crashes", "leaves"])("no call fails if the only instance's agent %s", async (fault) => {
@@ -73,4 +74,51 @@ test("a start without a leader and without a saved list uses the last server's",
   await cluster.clock.run(30_000);
   await using _forward = await cluster.start();
   expect(await cluster.callFor(1)).toEqual(["db"]);
+});
+
+test.each([
+  ["at once with -prune", 0, "?prune=1"],
+  ["after its failure with -prune", 30_000, "?prune=1"],
+  ["after its failure", 30_000, ""],
+])("drops an instance whose killed agent is forced to leave %s", async (_, afterMs, query) => {
+  await using cluster = await setUp();
+  const { clock, database, caller, callFor } = cluster;
+  await using _forward = await cluster.start();
+  await clock.until(database.stop());
+  await clock.run(afterMs);
+  expect(await callFor(1)).toEqual(["db"]);
+
+  await caller.json(`PUT /v1/agent/force-leave/c1${query}`);
+  await clock.run(afterMs === 0 ? 20_000 : 2000);
+  expect(await callFor(1)).toEqual(["closed"]);
+});
+
+test("keeps an instance whose agent has left, after the caller's agent has restarted", async () => {
+  await using cluster = await setUp();
+  const { clock, database, caller, callFor } = cluster;
+  await using _forward = await cluster.start();
+  await clock.until(database.agent.leave());
+  await clock.until(database.stop());
+  await clock.run(5000);
+  void (await cluster.restart(caller)).agent.joinConfigured("lan");
+  expect(await callFor(40)).toEqual(["db"]);
+});
+
+test("no call fails if the servers restore a backup from before the instance", async () => {
+  await using cluster = await setUp();
+  const { clock, database, caller, callFor } = cluster;
+  const register = async (path: string, json?: object) => {
+    await database.json(`PUT /v1/agent/service/${path}`, json);
+    await clock.run(3000);
+  };
+  await register("deregister/db");
+  const exchange = (request: string, body = "") =>
+    exchangeBytes(caller.platform.network, caller.host, request, body);
+  const backup = await clock.until(exchange("GET /v1/snapshot"));
+  await register("register", { Name: "db", Port: 5432 });
+  await using forward = await cluster.start();
+
+  const restoring = exchange("PUT /v1/snapshot", backup.body);
+  expect(await callFor(10)).toEqual(["db"]);
+  expect([(await restoring).status, forward.count("healthy last")]).toEqual([200, 1]);
 });

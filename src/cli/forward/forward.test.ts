@@ -4,8 +4,9 @@
  * @module-tag ci
  */
 import type { Duplex } from "node:stream";
-import { describe, expect, test, vi } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
 import { unresolvedError } from "../../acl/index.ts";
+import { Pools } from "../../agent/pools/pools.ts";
 import { startTestAgent, writeFile } from "../../agent/testkit.ts";
 import { resetConnection, type Clock } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
@@ -16,7 +17,10 @@ const ACLS =
   'acl { enabled = true default_policy = "deny" tokens { initial_management = "root" agent = "root" } }';
 const READS = 'service "db" { policy = "read" } node_prefix "" { policy = "read" }';
 const HOSTS = { a: "10.0.2.1", b: "10.0.2.2" } as const;
+type Member = ReturnType<Pools["members"]>[number];
 type Name = keyof typeof HOSTS;
+
+afterEach(() => void vi.restoreAllMocks());
 
 /** Starts an agent, and the apps `a` and `b`, which the test registers on nodes of their own. */
 async function setUp(hcl = "") {
@@ -48,8 +52,25 @@ async function setUp(hcl = "") {
     const body = await send("PUT", "acl/token", { Policies: [{ Name }] });
     return { ...(JSON.parse(body) as { AccessorID: string; SecretID: string }), policy: policy.ID };
   };
+  /** Does what the agent of `a` does when it leaves. agent-faults.test.ts has real agents. */
+  const leave = async () => {
+    const [server] = await agent.json<[Member]>("GET /v1/agent/members");
+    const left = { ...server, Name: "a", Status: 3, Tags: {} };
+    vi.spyOn(Pools.prototype, "members").mockReturnValue([server, left]);
+    return send("PUT", "catalog/deregister", { Node: "a" });
+  };
   const stop = () => clock.until(agent.stop());
-  return { platform, clock, apps, send, register, createToken, stop, [Symbol.asyncDispose]: stop };
+  return {
+    platform,
+    clock,
+    apps,
+    send,
+    leave,
+    register,
+    createToken,
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
 }
 
 const own = (Status: string, fields: object = {}) => ({
@@ -106,7 +127,7 @@ describe("beside an instance with a warning, such as a replica", () => {
     await using _forward = await startForward(platform, "db:9191");
 
     if (fault === "failed") await register("a", {}, AGENT_FAILED);
-    else await world.send("PUT", "catalog/deregister", { Node: "a" });
+    else await world.leave();
     await world.clock.run(40_000);
     expect(await askMany(platform)).toEqual(["a"]);
 
@@ -221,6 +242,62 @@ test("follows a tag from one instance to another", async () => {
   expect(await askMany(platform)).toEqual(["b"]);
 });
 
+describe.each(["primary.db.service", "main.query"])("an open connection to %s", (name) => {
+  const Tags = ["primary", "v1"];
+
+  test.each<[string, string, object, ...object[]]>([
+    ["has lost its tag", "closed", { Tags: ["v1"] }],
+    ["has lost another tag", "a", { Tags: ["primary"] }],
+    ["is failing", "a", { Tags }, own("critical")],
+    ["is failing, and has lost another tag", "a", { Tags: ["primary"] }, own("critical")],
+  ])("whose instance %s answers %s", async (_, answer, service, ...checks) => {
+    await using world = await setUp();
+    const { platform, register } = world;
+    const Service = { Service: "db", Tags: ["primary"] };
+    await world.send("POST", "query", { Name: "main", Service });
+    await register("a", { Tags });
+    await using forward = await startForward(platform, `${name}:9191`);
+    const open = await connect(platform);
+    await askOn(platform, open);
+
+    await register("b", { Tags });
+    await register("a", service, ...checks);
+    expect(await askOn(platform, open)).toBe(answer);
+    expect(forward.count("has lost its tag")).toBe(answer === "closed" ? 1 : 0);
+    open.destroy();
+  });
+});
+
+test("does not complete a connection to an instance that loses its tag meanwhile", async () => {
+  await using world = await setUp();
+  const { platform, clock } = world;
+  await world.register("a", { Tags: ["primary"] });
+  await using _forward = await startForward(platform, "primary.db.service:9191");
+  const { network } = platform;
+  const connectAtOnce = network.connect.bind(network);
+  vi.spyOn(network, "connect").mockImplementation(async (address, options) => {
+    const isSlow = "host" in address && address.host === HOSTS.a;
+    if (isSlow) await new Promise<void>((resolve) => clock.after(4000, resolve));
+    return connectAtOnce(address, options);
+  });
+  const pending = await connect(platform);
+  await world.register("a");
+  expect(await askOn(platform, pending)).toBe("closed");
+});
+
+test("logs a bounded number of lines if many instances refuse", async () => {
+  await using world = await setUp();
+  const Ops = Array.from({ length: 60 }, (_, at) => ({
+    Service: { Verb: "set", Node: "a", Service: { ID: `db${at}`, Service: "db", Port: 100 + at } },
+  }));
+  await world.register("a", { Port: 81 });
+  await world.send("PUT", "txn", Ops);
+  await using forward = await startForward(world.platform, "db:9191");
+  expect(await askMany(world.platform)).toEqual(["closed"]);
+  expect(forward.count("Cannot connect to an instance")).toBe(10);
+  expect(forward.count("Cannot connect to any instance")).toBe(10);
+});
+
 test("passes a response that follows the end of the request", async () => {
   await using world = await setUp();
   const { platform, clock } = world;
@@ -243,16 +320,28 @@ describe.each(["primary.db.service", "main.query"])("while %s has no passing ins
     world.register("a", { Tags }, AGENT_FAILED, ...checks);
   const remove = (world: World, fields: object = {}) =>
     world.send("PUT", "catalog/deregister", { Node: "a", ...fields });
+  const loseRegistration = async (world: World) => {
+    await world.register("a", { Tags }, own("passing", { CheckID: "db:run" }));
+    await remove(world, { ServiceID: "db" });
+  };
 
   test.each<[string, string, (world: World) => Promise<unknown>]>([
     ["its agent has failed", "a", (world) => fail(world)],
-    ["its agent has left", "a", (world) => remove(world)],
+    ["its agent has left", "a", (world) => world.leave()],
+    ["its node was removed, and is no member", "closed", (world) => remove(world)],
+    ["its agent was forced to leave", "closed", (world) => fail(world).then(world.leave)],
     ["its probe has not run", "a", (w) => fail(w, own("critical", { Type: "tcp", Output: "" }))],
     ["its probe has failed", "closed", (world) => fail(world, own("critical", { Type: "tcp" }))],
     [
       "its TTL check has failed",
       "closed",
       (w) => fail(w, own("critical", { Type: "ttl", Output: "" })),
+    ],
+    ["its agent has lost its registration by `run`", "a", loseRegistration],
+    [
+      "`run` has not registered it again for ten seconds",
+      "closed",
+      (world) => loseRegistration(world).then(() => world.clock.run(7500)),
     ],
     ["it was deregistered", "closed", (world) => remove(world, { ServiceID: "db" })],
     ["it has lost its tag", "closed", (world) => world.register("a", {}, AGENT_FAILED)],
@@ -269,13 +358,13 @@ describe.each(["primary.db.service", "main.query"])("while %s has no passing ins
     [
       "its agent left ten minutes ago",
       "closed",
-      (world) => remove(world).then(() => world.clock.run(640_000)),
+      (world) => world.leave().then(() => world.clock.run(640_000)),
     ],
     [
       "its agent has returned without it",
       "closed",
       async (world) => {
-        await remove(world);
+        await world.leave();
         await world.register("a", { ID: "other", Service: "other" }, AGENT_ALIVE);
         await world.clock.run(100_000);
       },
@@ -284,7 +373,7 @@ describe.each(["primary.db.service", "main.query"])("while %s has no passing ins
       "its agent has returned, but not yet registered it",
       "a",
       async (world) => {
-        await remove(world);
+        await world.leave();
         await world.register("a", { ID: "other", Service: "other" }, AGENT_ALIVE);
         await world.clock.run(20_000);
       },
@@ -292,7 +381,7 @@ describe.each(["primary.db.service", "main.query"])("while %s has no passing ins
     [
       "its check had failed before its agent left",
       "closed",
-      (world) => fail(world, own("critical")).then(() => remove(world)),
+      (world) => world.register("a", { Tags }, own("critical")).then(world.leave),
     ],
     [
       "another instance has passed since",
@@ -466,6 +555,18 @@ describe("a start without the agent", () => {
     expect([await ask(world.platform), forward.count("saved")]).toEqual(["closed", 0]);
   });
 
+  test("keeps the saved list for a few seconds if the agent returns without it", async () => {
+    await using world = await setUpSavedList();
+    const { platform, clock } = world;
+    await world.stop();
+    await using _forward = await startForward(platform, "db:9191");
+    await using _agent = await startTestAgent("", { platform });
+    await clock.run(4500);
+    expect(await ask(platform)).toBe("a");
+    await clock.run(12_000);
+    expect(await ask(platform)).toBe("closed");
+  });
+
   test("does not use the list of another agent, or a damaged file", async () => {
     await using world = await setUpSavedList();
     const { platform } = world;
@@ -504,6 +605,29 @@ describe("a start without the agent", () => {
     expect(await askOn(platform, waiting)).toBe("a");
     waiting.destroy();
   });
+});
+
+test.each([
+  ["is freed", "b", 40_000],
+  ["is freed just before the exit", "b", 0],
+  ["stays full", "closed", undefined],
+])("never starts with a former primary if a full disk %s", async (_, answer, freeForMs) => {
+  await using world = await setUp();
+  const { platform, clock } = world;
+  await world.register("a");
+  {
+    await using forward = await startForward(platform, "db:9191");
+    const full = vi.spyOn(platform.disk, "replace").mockRejectedValue(new Error("no space left"));
+    await world.register("b");
+    await world.send("PUT", "catalog/deregister", { Node: "a" });
+    if (freeForMs !== undefined) full.mockRestore();
+    await clock.run(freeForMs ?? 0);
+    const counts = [forward.count("Cannot save"), forward.count("Saving the instances works")];
+    expect(counts).toEqual([1, freeForMs ? 1 : 0]);
+  }
+  await world.stop();
+  await using _forward = await startForward(platform, "db:9191");
+  expect(await ask(platform)).toBe(answer);
 });
 
 test("warns once if the state directory is not writable", async () => {

@@ -10,6 +10,7 @@ import {
   type StateFile,
   type UpstreamSettings,
 } from "../../forward/index.ts";
+import { SavedFile } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { stateDirectoryFrom } from "../base/state-directory.ts";
@@ -39,38 +40,34 @@ export function openUpstreams(context: CommandContext, options: OpenOptions): Pr
 
 /** Returns the function that gives each upstream a file in the state directory. */
 function stateFiles(
-  { flags, platform: { disk, host } }: CommandContext,
+  { flags, platform }: CommandContext,
   { api, logger }: OpenOptions,
-): (upstream: string) => StateFile {
-  const stateDirectory = stateDirectoryFrom(flags, host);
-  const directory = stateDirectory === undefined ? undefined : join(stateDirectory, "upstreams");
-  let hasWarned = false;
-  const warn = (error: unknown): void => {
-    if (hasWarned) return;
-    hasWarned = true;
+): (upstream: string) => StateFile | undefined {
+  const warn = (error: string): void => {
     const problem = "Cannot save the instances, so a start during an outage will find none";
-    logger.warn(`${problem}. Set -state-dir to a writable directory`, { error: messageOf(error) });
+    logger.warn(`${problem}. Free some space, or set -state-dir to a writable directory`, {
+      error,
+    });
+  };
+  const stateDirectory = stateDirectoryFrom(flags, platform.host);
+  if (stateDirectory === undefined) {
+    warn("there is no home directory");
+    return () => undefined;
+  }
+
+  // The files share a disk, so one line reports them all.
+  let failingCount = 0;
+  const onProblem = (error: string | undefined): void => {
+    if (error !== undefined && failingCount === 0) warn(error);
+    failingCount += error === undefined ? -1 : 1;
+    if (failingCount === 0) logger.info("Saving the instances works again", { stateDirectory });
   };
 
   return (upstream) => {
-    if (directory === undefined) {
-      return { read: async () => undefined, write: async () => warn("there is no home directory") };
-    }
-
     // One user can call services of the same name through several agents, or in other datacenters.
     const datacenter = flags.has("datacenter") ? flags.text("datacenter") : "";
     const id = hash("sha256", JSON.stringify([api.origin, datacenter, upstream])).slice(0, 16);
-    const path = join(directory, `${upstream.replaceAll(/[^\w.-]/g, "_").slice(0, 64)}-${id}.json`);
-    return {
-      read: async () => {
-        const bytes = await disk.read(path).catch(() => undefined);
-        return bytes === undefined ? undefined : new TextDecoder().decode(bytes);
-      },
-      write: (text) =>
-        disk
-          .makeDirectory(directory, { mode: 0o700 })
-          .then(() => disk.replace(path, Buffer.from(text)))
-          .catch(warn),
-    };
+    const name = `${upstream.replaceAll(/[^\w.-]/g, "_").slice(0, 64)}-${id}.json`;
+    return new SavedFile(platform, join(stateDirectory, "upstreams", name), onProblem);
   };
 }

@@ -77,9 +77,8 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("server/backup/backup-storage", 1, SERVER, "backups/*.snap"),
 
   // The files of `run` and `forward`.
-  stored("run/state-file", 1, APPS, "run-*.json"),
   stored("cli/run/settings-directory", 1, APPS, "settings/.rollcall-run", "settings/{mode,db/password}"),
-  stored("cli/forward/open-upstreams", 1, APPS, "upstreams/db-*.json", "upstreams/*.query-*.json"),
+  stored("platform/saved-file", 2, APPS, "run-*.json", "upstreams/db-*.json", "upstreams/*.query-*.json"),
 
   // The files of `secure` and `tls`.
   stored("cli/secure/cluster-files", 1, SECURE, "authority/*.pem", "operator/*.pem", "operator/environment.sh",

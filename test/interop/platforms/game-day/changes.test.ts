@@ -20,6 +20,7 @@ import { APP_HOSTS, APP_UNITS, DATA_HOST, type ShopCluster } from "./shop-cluste
 
 /** Longer than the 30 seconds for which an agent caches a token. */
 const TOKEN_EXPIRY_MS = 35_000;
+const DATABASE_DOWN_MS = 40_000;
 const JOB_MS = 15_000;
 const PASSWORD_LIFE_MS = 60_000;
 
@@ -171,6 +172,45 @@ playGameDay("changes", [
     problem: /\bshop\b.*503/,
     effects: /\bworker\b.*check command exited with status 2|Restarting with other|app is starting/,
     whyOrdersFail:
-      "The new password expired after it had reached the instances. They failed their checks until they had rolled back.",
+      "The new password expired after its rollout, so it stayed until the operator reverted it.",
+  },
+  {
+    name: "A database restart just after a release",
+    async play({ cluster, fail }) {
+      await installRelease(cluster, "v4", "s/100 - DISCOUNT/400/");
+      await rollOut(cluster, { release: "v4" });
+      const releasedMs = Date.now();
+
+      await cluster.on([DATA_HOST], "systemctl stop shop-postgres");
+      await fail(() => sleep(DATABASE_DOWN_MS));
+      await cluster.on([DATA_HOST], "systemctl start shop-postgres");
+      await cluster.waitUntilHealthy();
+      await expectPrice(cluster, 400);
+      const later = cluster.readOrders().filter(({ atMs, id }) => atMs > releasedMs && id);
+      expect(new Set(later.map(({ price }) => price))).toEqual(new Set([400]));
+    },
+    problem: /\bshop\b.*503/,
+    effects: /\bworker\b.*check command exited|\bpostgres\b/,
+    whyOrdersFail: "The shop's health check needs the database, which was down.",
+  },
+  {
+    name: "A full disk during a rollout",
+    async play({ cluster, fail }) {
+      await installRelease(cluster, "v5", "s/100 - DISCOUNT/500/");
+      await cluster.on(
+        APP_HOSTS,
+        `for folder in /var/lib/shop-*; do
+          cp -a $folder /tmp/state; mount -t tmpfs -o size=1m full $folder
+          cp -a /tmp/state/. $folder; rm -r /tmp/state
+          ! cat /dev/zero >$folder/log
+        done
+        # The log takes each block that is freed.
+        systemd-run --unit=filler sh -c 'while sleep 0.05; do for log in /var/lib/shop-*/log; do cat /dev/zero >>$log; done; done 2>/dev/null'`,
+      );
+      await fail(() => rollOut(cluster, { release: "v5" }));
+      await cluster.on(APP_HOSTS, "systemctl stop filler; rm /var/lib/shop-*/log");
+      await expectPrice(cluster, 500);
+    },
+    problem: /\b(shop|worker)\b.*no space left/,
   },
 ]);

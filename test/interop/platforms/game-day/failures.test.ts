@@ -174,4 +174,30 @@ playGameDay("failures", [
     whyOrdersFail:
       "The shop's own machines were off or booting. It took orders again before any server was back.",
   },
+  {
+    name: "The servers return to a database that restarted without them",
+    async play({ cluster, fail }) {
+      const { machines } = cluster;
+      await Promise.all(SERVERS.map((one) => machines.turnOff(one, "power cut")));
+      // The agent forgets an instance that stops, and can't register one without the servers.
+      await cluster.on([DATA_HOST], "systemctl stop shop-postgres");
+      await machines.turnOff(DATA_HOST, "power cut");
+      await machines.boot(DATA_HOST);
+
+      let openMs = 0;
+      await fail(async () => {
+        await waitForOrders(cluster);
+        openMs = Date.now();
+      });
+      await Promise.all(SERVERS.map((one) => machines.boot(one)));
+      await cluster.waitUntilHealthy();
+      await waitForOrders(cluster);
+      const failed = cluster.readOrders().filter(({ atMs, id }) => atMs > openMs && !id);
+      expect(failed, "failed orders after the database had restarted").toEqual([]);
+    },
+    problem: NO_LEADER,
+    effects: WITHOUT_SERVERS,
+    isMapUnknown: true,
+    whyOrdersFail: "The machine with nginx and the database was off or booting.",
+  },
 ]);

@@ -43,7 +43,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("agent/identity/node-info", 1, CLIENTS, "c1/node-id"),
   stored("agent/identity/tokens", 1, SERVER, "acl-tokens.json"),
   stored("agent/identity/expected-file", 1, SERVER, "expected/{raft,*.keyring,*.json}"),
-  stored("agent/local/disk-registration-store", 7, SERVER, "services/*", "services/configs/*", "checks/*",
+  stored("agent/local/disk-registration-store", 8, SERVER, "services/*", "services/configs/*", "checks/*",
     "checks/state/*", "expected/checks/*", "exposed-ports.json", "sidecar-ports.json"),
   stored("agent/pools/keyring-file", 2, SERVER, "serf/unconfirmed.keyring"),
   stored("gossip/serf/internal-queries", 1, SERVER, "serf/local.keyring", "serf/remote.keyring"),

@@ -75,9 +75,9 @@ describe("a redirect", () => {
     ["http://[::ffff:127.0.0.1]/to", "from another host to a loopback address"],
     ["http://0.0.0.0/to", "from another host to a loopback address"],
     ["http://rebound.test/to", "from another host to a loopback address"],
-    ["http://10.0.0.6:8500/v1/kv/a?raw", "to the agent's API port"],
-    ["https://10.0.0.5:8501/v1/kv/a?raw", "to the agent's API port"],
-    ["http://10.0.0.5:8500/v1/kv/a?raw", "to the agent's API port"],
+    ["http://10.0.0.6:8500/v1/kv/a", "to the agent's API port"],
+    ["https://10.0.0.5:8501/v1/kv/a", "to the agent's API port"],
+    ["http://10.0.0.5:8500/v1/kv/a", "to the agent's API port"],
   ])("from a service on another machine to %s is not followed", async (location, problem) => {
     const { report, urls } = await reportOfService({ location });
     expect(report).toBe(`critical: Get "${location}": a redirect ${problem} is not followed`);

@@ -144,7 +144,7 @@ describe("an HTTP check has the status and output of Consul", () => {
     ["http://127.0.0.1/%zz", 'parse "http://127.0.0.1/%zz": invalid URL escape "%zz"'],
     [
       "http://me:pw@127.0.0.1:1/",
-      'Get "http://me:***@127.0.0.1:1/": dial tcp 127.0.0.1:1: connect: connection refused',
+      'Get "http://***@127.0.0.1:1/": dial tcp 127.0.0.1:1: connect: connection refused',
     ],
   ])("for the URL %s", async (url, expected) => {
     const platform = simPlatform({ seed: 1 });
@@ -158,10 +158,7 @@ describe("an HTTP check has the status and output of Consul", () => {
       { Header: { "bad name": ["1"] } },
       `Get "${URL}": net/http: invalid header field name "bad name"`,
     ],
-    [
-      { Header: { X: ["a\nb"] } },
-      `Get "${URL}": net/http: invalid header field value "a\\nb" for key X`,
-    ],
+    [{ Header: { X: ["a\nb"] } }, `Get "${URL}": net/http: invalid header field value for key X`],
   ])("for an invalid request: %j", async (fields, expected) => {
     const platform = simPlatform({ seed: 1 });
     const { report } = await firstReport(platform, { HTTP: URL, ...fields });

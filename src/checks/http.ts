@@ -6,11 +6,14 @@
  *
  * Each request opens a new connection, to test that the service accepts one. Uses a proxy if the
  * environment variables name one.
+ *
+ * Every reader of the service sees the output, so it quotes URLs only through `hideCredentials`.
  */
 import { messageOf } from "../errors/index.ts";
 import {
   clientError,
   endpointOf,
+  hideCredentials,
   isLoopbackHost,
   isRedirect,
   isToken,
@@ -59,6 +62,7 @@ export function startHttp(context: CheckContext): RunningCheck {
   const { logger, checkId, definition } = context;
   const { HTTP: url, Method } = definition;
   const method = Method === "" ? "GET" : Method;
+  const shownUrl = hideCredentials(url);
 
   async function run(signal: AbortSignal): Promise<CheckResult> {
     const first = buildRequest(context, method);
@@ -73,14 +77,23 @@ export function startHttp(context: CheckContext): RunningCheck {
     }
     const status = checkStatusOf(statusCode);
     const summary = `${statusCode} ${statusText}${status === "passing" ? "" : removal}`;
-    return { status, output: `HTTP ${method} ${url}: ${summary} Output: ${textOf(body)}` };
+    return { status, output: `HTTP ${method} ${shownUrl}: ${summary} Output: ${textOf(body)}` };
   }
 
   return startActiveCheck(context, {
     run,
     timeoutMs: timeoutMsOf(definition),
-    timeoutOutput: clientError(method, url, TIMEOUT),
+    timeoutOutput: describeFailure(method, url, TIMEOUT),
   });
+}
+
+const describeFailure = (method: string, url: string, problem: string): string =>
+  clientError(method, hideCredentials(url), problem);
+
+/** @param problem from `parseUrl`, which quotes the URL and its invalid part */
+function describeInvalidUrl(url: string, problem: string): string {
+  const shown = hideCredentials(url);
+  return shown === url ? problem : `parse ${JSON.stringify(shown)}: invalid URL`;
 }
 
 function checkStatusOf(statusCode: number): CheckStatus {
@@ -99,7 +112,7 @@ function buildRequest(
 ): OutgoingRequest | string {
   if (!isToken(method)) return `net/http: invalid method ${JSON.stringify(method)}`;
   const parsed = parseUrl(definition.HTTP);
-  if (parsed.kind === "invalid") return parsed.problem;
+  if (parsed.kind === "invalid") return describeInvalidUrl(definition.HTTP, parsed.problem);
   const headers: Record<string, readonly string[]> = Object.create(null);
   let host: string | undefined;
   for (const [name, values] of Object.entries(definition.Header ?? {})) {
@@ -152,16 +165,16 @@ async function sendWithRedirects(
       });
     } catch (error) {
       return endWith(
-        clientError(method, showUrl(url), signal.aborted ? TIMEOUT : messageOf(error)),
+        describeFailure(method, showUrl(url), signal.aborted ? TIMEOUT : messageOf(error)),
       );
     }
     if (!isRedirect(response) || context.definition.DisableRedirects) return endWith(response);
 
     const next = followRedirect(request, response);
-    if (typeof next === "string") return endWith(clientError(method, showUrl(url), next));
+    if (typeof next === "string") return endWith(describeFailure(method, showUrl(url), next));
     if (redirects === REDIRECTS_MAX - 1) {
       const problem = `stopped after ${REDIRECTS_MAX} redirects`;
-      return endWith(clientError(next.method, response.location ?? "", problem));
+      return endWith(describeFailure(next.method, response.location ?? "", problem));
     }
     const restricted = await restrictRedirect(context, first, next);
     if (typeof restricted === "string") return endWith(restricted);
@@ -184,7 +197,7 @@ async function restrictRedirect(
   // An invalid URL is left to the code that sends the request, which reports the problem.
   if (typeof from === "string" || typeof to === "string") return next;
   const refuse = (problem: string): string =>
-    clientError(next.method, showUrl(next.url), `a redirect ${problem} is not followed`);
+    describeFailure(next.method, showUrl(next.url), `a redirect ${problem} is not followed`);
   if (apiPorts.includes(to.port) && to.port !== from.port) {
     return refuse("to the agent's API port");
   }
@@ -209,7 +222,8 @@ function followRedirect(
   if (location.length > REDIRECT_MAX_CHARS) return LONG_REDIRECT;
   const resolved = resolveUrl(request.url, location);
   if (resolved.kind === "invalid") {
-    return `failed to parse Location header ${JSON.stringify(location)}: ${resolved.problem}`;
+    const problem = describeInvalidUrl(location, resolved.problem);
+    return `failed to parse Location header ${JSON.stringify(hideCredentials(location))}: ${problem}`;
   }
   const { url } = resolved;
   if (showUrl(url).length > REDIRECT_MAX_CHARS) return LONG_REDIRECT;

@@ -27,6 +27,7 @@ const SCHEME = /^([a-zA-Z][a-zA-Z0-9+.-]*):/;
 const INVALID_ESCAPE = /%(?![0-9a-fA-F]{2}).{0,2}/;
 /** Matches a character that a host may not contain. Percent escapes are checked separately. */
 const INVALID_HOST_CHARACTER = /[^\w.~!$&'()*+,;=:[\]<>"%\u0080-\uffff-]/;
+const QUERY = /([?#]).+/s;
 const UNSAFE_IN_PATH = /[^\w.~!$&'()*+,;=:@/%[\]-]/gu;
 const UNSAFE_IN_QUERY = /[^\u0021-\u007e]/gu;
 
@@ -103,6 +104,22 @@ export function showUrl(url: HttpUrl): string {
   const mask = password === undefined ? "" : ":***";
   const userInfo = url.userInfo === undefined ? "" : `${user}${mask}@`;
   return `${originOf(url, userInfo)}${url.path}${url.query}${url.fragment}`;
+}
+
+/**
+ * Replaces the user, the password, the query and the fragment of a URL with `***`, for readers who
+ * may not know the URL. Each of these parts can be a credential, whatever its name.
+ */
+export function hideCredentials(text: string): string {
+  const parsed = parseUrl(text);
+  if (parsed.kind === "url" && parsed.url.authority !== "") {
+    return text.replace(/^([^/]*\/\/)[^/?#]*@/, "$1***@").replace(QUERY, "$1***");
+  }
+  // An unescaped "/", "?" or "#" in a password makes the URL invalid. The password can then reach
+  // to the last "@", which can also be part of a query.
+  const [, scheme = "", rest = ""] = /^(\w+:\/\/)?(.*)$/s.exec(text) ?? [];
+  if (/^[^?#]*[?#].*@/s.test(rest)) return `${scheme}***`;
+  return scheme + rest.replace(/^.*@/s, "***@").replace(QUERY, "$1***");
 }
 
 /** Returns the `Referer` header after a redirect from `url`: without credentials and fragment. */

@@ -5,7 +5,14 @@ export type { BytesResponse, FetchLimits, TextRequest, TextResponse } from "./fe
 export { connectThroughProxy, proxyHeaders, selectProxy, usesTunnel } from "./http-proxy.ts";
 export { isRedirect, roundTrip } from "./http-round-trip.ts";
 export type { HttpResponse } from "./http-round-trip.ts";
-export { endpointOf, parseUrl, refererOf, resolveUrl, showUrl } from "./http-url.ts";
+export {
+  endpointOf,
+  hideCredentials,
+  parseUrl,
+  refererOf,
+  resolveUrl,
+  showUrl,
+} from "./http-url.ts";
 export type { HttpUrl } from "./http-url.ts";
 export { isLoopbackHost } from "./loopback.ts";
 export { clientError, isToken, sendRequest } from "./send-request.ts";

@@ -142,10 +142,10 @@ function requireSendable({ url, headers }: OutgoingRequest): void {
     if (!isToken(name)) {
       throw new Error(`net/http: invalid header field name ${JSON.stringify(name)}`);
     }
-    const invalid = values.find((value) => INVALID_IN_VALUE.test(value));
-    if (invalid === undefined) continue;
-    const value = JSON.stringify(invalid);
-    throw new Error(`net/http: invalid header field value ${value} for key ${canonicalName(name)}`);
+    // The error omits the value, which is often a token with a trailing newline.
+    if (values.some((value) => INVALID_IN_VALUE.test(value))) {
+      throw new Error(`net/http: invalid header field value for key ${canonicalName(name)}`);
+    }
   }
   if (url.authority === "") throw new Error("http: no Host in request URL");
 }

@@ -8,6 +8,7 @@ import {
   isBlindSpot,
   isUncertain,
   textOf,
+  wantsWarnings,
   type Observation,
   type Selection,
   type ShownProblem,
@@ -132,7 +133,10 @@ function openProblemsOf({ observation, selection, streaks, accepted }: Compariso
     const lower = streak.problem.level === "unknown" ? "unknown" : "warning";
     if (critical?.isOpen) {
       open.set(id, { ...critical.problem, sinceMs, sentAtMs });
-    } else if (streak.isOpen && (lower === "unknown" || selection.level === "warning")) {
+    } else if (
+      streak.isOpen &&
+      (lower === "unknown" || wantsWarnings(selection, streak.problem.topic))
+    ) {
       open.set(id, { ...streak.problem, level: lower, sinceMs, sentAtMs });
     }
   }

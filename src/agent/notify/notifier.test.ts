@@ -128,8 +128,8 @@ describe("a rejected rollout", () => {
   });
   const REJECTED = register("rejected by orders on s1: exit status 3\n\u001b[2J@all");
 
-  test("reaches a receiver whose token reads no keys, and is resolved later", async () => {
-    await using server = await startServer(receiverBlock("ops", 'level = "warning"'));
+  test("reaches a default receiver whose token reads no keys, and is resolved later", async () => {
+    await using server = await startServer(receiverBlock("ops"));
     await server.write("PUT agent/service/register", REJECTED);
     expect(await server.pass(25)).toEqual([
       `Rollcall dc1: 1 new problem, 1 open (from s1)

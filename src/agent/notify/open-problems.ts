@@ -174,11 +174,19 @@ export function findBlindReason(verdict: ClusterVerdict, selections: readonly Se
   return problems.find(({ ID, Status }) => isBlindSpot(ID, Status))?.Text ?? "";
 }
 
+/**
+ * Whether a receiver gets the warnings of a topic, given in lower case. A halted rollout is only a
+ * warning, because the service stays healthy. Every receiver gets it nevertheless: someone has made
+ * a change that did not take effect, and nothing else would tell them.
+ */
+export const wantsWarnings = ({ level }: Selection, topic: string): boolean =>
+  level === "warning" || topic === "rollouts";
+
 /** Returns the problems that a receiver wants, in the order of `rollcall status`. */
 function selectProblems({ topics }: ClusterVerdict, selection: Selection): ShownProblem[] {
-  const { name, level, ignoredTopics, servicePrefixes } = selection;
-  const isWanted = ({ ID, Status, Service }: Problem): boolean =>
-    (Status !== "warning" || level === "warning") &&
+  const { name, ignoredTopics, servicePrefixes } = selection;
+  const isWanted = ({ ID, Status, Service }: Problem, { Name }: Topic): boolean =>
+    (Status !== "warning" || wantsWarnings(selection, Name.toLowerCase())) &&
     // A receiver could only learn of its own failure after the failure has ended.
     ID !== `notifications/${name}` &&
     // The unknown topics already say that the sender is blind.
@@ -190,7 +198,7 @@ function selectProblems({ topics }: ClusterVerdict, selection: Selection): Shown
   return topics
     .filter(({ Name }) => !ignoredTopics.includes(Name.toLowerCase()))
     .flatMap((topic) =>
-      topic.Problems.filter(isWanted).map((problem) => ({
+      topic.Problems.filter((problem) => isWanted(problem, topic)).map((problem) => ({
         id: problem.ID,
         topic: topic.Name.toLowerCase(),
         service: problem.Service ?? "",

@@ -20,7 +20,7 @@ export const RECEIVER_FIELDS = {
   url: ["text", "The webhook URL to post messages to. Logs and reports show only its host. Required."],
   format: ["text", "The message format: `json` (the default), `slack`, `dingtalk`, `wecom` or `feishu`."],
   header: ["block", "Additional HTTP headers, each with a list of values, such as `{ Authorization = [\"Bearer …\"] }`."],
-  level: ["text", "The minimum severity to send. `critical` (the default) sends critical problems and topics whose status is unknown; `warning` adds warnings."],
+  level: ["text", "The minimum severity to send. `critical` (the default) sends critical problems, halted rollouts and topics whose status is unknown; `warning` adds all other warnings."],
   ignore: ["texts", "The `rollcall status` topics to mute for this receiver, such as `backups`."],
   services: ["texts", "Limits service notifications to services whose names start with one of these prefixes. Other topics aren't affected. Default: all services."],
   after: ["duration", "How long a problem must last before it is reported. Default: `15s`."],

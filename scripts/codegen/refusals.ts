@@ -67,7 +67,7 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
     refusal("access", "The `JWT` field in an intention written through the legacy ID-based endpoints",
       "The source could connect without a JWT"),
     refusal("access", "Browser requests from pages on [other origins or hosts](../migrate/differences.md#requests-from-web-pages)",
-      "Any web page that a user opens could change the cluster's data"),
+      "Any web page that a user opens could read or change the cluster's data"),
     refusal("access", "Envoy extensions, `envoy_…_json` and some names in certificates, if they come from a token [without `mesh:write`](../reference/mesh-permissions.md)",
       "A service could run code on other machines or impersonate a server"),
     refusal("data", "A service with invalid upstreams or exposed paths in a transaction",

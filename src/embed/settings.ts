@@ -356,7 +356,7 @@ export interface Settings {
   readonly http_config?: {
     /** Networks allowed to send HTTP write requests. If empty, all networks are allowed. */
     readonly allow_write_http_from?: readonly string[];
-    /** Hostnames to accept in addition to `localhost`, the node name and names in the cluster's DNS domain. Applies to requests to a loopback address and to writes from web pages that don't send a secret token. */
+    /** Hostnames under which browsers can use the API without a secret token, in addition to IP addresses, `localhost`, the node name and names in the cluster's DNS domain. Other clients can use any hostname. */
     readonly allowed_hosts?: readonly string[];
     /** Path prefixes to block, such as `/v1/kv`. Matching HTTP requests return 403. */
     readonly block_endpoints?: readonly string[];
@@ -448,7 +448,7 @@ export interface Settings {
       readonly format?: string;
       /** Additional HTTP headers, each with a list of values, such as `{ Authorization = ["Bearer …"] }`. */
       readonly header?: Readonly<Record<string, readonly string[]>>;
-      /** The minimum severity to send. `critical` (the default) sends critical problems and topics whose status is unknown; `warning` adds warnings. */
+      /** The minimum severity to send. `critical` (the default) sends critical problems, halted rollouts and topics whose status is unknown; `warning` adds all other warnings. */
       readonly level?: string;
       /** The `rollcall status` topics to mute for this receiver, such as `backups`. */
       readonly ignore?: readonly string[];

@@ -3,22 +3,23 @@ import { nodePlatform } from "../platform/node/index.ts";
 import { BrowserRequests } from "./browser-requests.ts";
 import { startTestServer, TEST_CONFIG } from "./testkit.ts";
 
-const LOOPBACK = "127.0.0.1";
 type Http = Partial<(typeof TEST_CONFIG)["http"]>;
 
-function browserRequests(http: Http = {}, httpAddrs = [LOOPBACK]): BrowserRequests {
+function browserRequests(http: Http = {}): BrowserRequests {
   return new BrowserRequests({
     ...TEST_CONFIG,
     nodeName: "Node-A",
     dnsDomain: "consul.",
     dnsAltDomain: "Alt.Example.",
-    httpAddrs,
-    ports: { ...TEST_CONFIG.ports, http: 8500 },
     http: { ...TEST_CONFIG.http, allowedHosts: ["consul.example"], ...http },
   });
 }
 
-describe("the Host header of a request to a loopback address", () => {
+const CHROMIUM =
+  "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/156.0.0.0 Safari/537.36";
+const BROWSER = { "user-agent": CHROMIUM, "accept-language": "en-US,en;q=0.9" };
+
+describe("the Host header of a browser's read", () => {
   const rejected = [
     "evil.example:8500",
     "localhost.evil.example:8500",
@@ -26,6 +27,8 @@ describe("the Host header of a request to a loopback address", () => {
     "consul.service.consul.evil.example:8500",
     "evilconsul:8500",
     "salt.example:8500",
+    "evil.example",
+    "evil.example:8443",
   ];
   const own = "127.0.0.1 [::1] localhost LOCALHOST. a.localhost node-a host.docker.internal";
   const accepted = [
@@ -34,34 +37,37 @@ describe("the Host header of a request to a loopback address", () => {
     "consul.service.consul:8500",
     "s1.node.dc1.CONSUL.:8500",
     "consul.service.alt.example:8500",
-    // Reverse proxies forward the names and ports that their clients use.
-    "proxy.example",
-    "proxy.example:8443",
   ];
   test.each(rejected)("%s is rejected", (host) => {
-    const text = `Unknown name in the Host header: "${host}"`;
-    expect(() => browserRequests().checkHost(host, LOOPBACK)).toThrow(text);
+    const refusal = browserRequests().checkRead({ ...BROWSER, host });
+    expect(refusal?.message).toContain(`unknown name in the Host header: "${host}"`);
   });
   test.each(accepted)("%s is accepted", (host) => {
-    browserRequests().checkHost(host, LOOPBACK);
-  });
-  test("is rejected even after another one was accepted", () => {
-    const requests = browserRequests();
-    requests.checkHost("localhost:8500", LOOPBACK);
-    expect(() => requests.checkHost("evil.example:8500", LOOPBACK)).toThrow("Unknown name");
-  });
-  test("without a port is rejected if the agent listens on port 80", () => {
-    const requests = new BrowserRequests({
-      ...TEST_CONFIG,
-      ports: { ...TEST_CONFIG.ports, http: 80 },
-    });
-    expect(() => requests.checkHost("evil.example", LOOPBACK)).toThrow("Unknown name");
+    expect(browserRequests().checkRead({ ...BROWSER, host })).toBeUndefined();
   });
 });
 
-test("accepts every Host header on other addresses", () => {
-  browserRequests({}, [LOOPBACK, "10.0.0.5"]).checkHost("a.example:8500", "10.0.0.7");
-  browserRequests({}, ["0.0.0.0"]).checkHost("a.example:8500", LOOPBACK);
+test.each<[client: string, needsKnownName: boolean, headers: Record<string, string>]>([
+  ["a page", true, BROWSER],
+  ["a page that replaces both headers", true, { "user-agent": "curl/8", "accept-language": "" }],
+  ["a browser without languages", true, { "user-agent": CHROMIUM }],
+  ["a page with TLS", true, { "sec-fetch-site": "same-origin", "sec-fetch-mode": "cors" }],
+  ["a page on another origin", true, { origin: "http://evil.example" }],
+  ["curl", false, { "user-agent": "curl/7.88.1" }],
+  ["Node's fetch", false, { "sec-fetch-mode": "cors", "accept-language": "*" }],
+  [
+    "PowerShell",
+    false,
+    { "user-agent": "Mozilla/5.0 (Linux; Debian GNU/Linux 12; ) PowerShell/7.5.4" },
+  ],
+])("%s needs a known name: %s", (_, needsKnownName, client) => {
+  const headers = { ...client, host: "evil.example:8500" };
+  const requests = browserRequests();
+  const refusals = [requests.checkRead(headers), requests.checkWrite("PUT", headers)];
+  expect(refusals.map((refusal) => refusal !== undefined)).toEqual([
+    needsKnownName,
+    needsKnownName,
+  ]);
 });
 
 function writeWithoutToken(requests: BrowserRequests, headers: Record<string, string>): void {
@@ -84,6 +90,12 @@ const CORS = {
   },
 };
 
+test("accepts a read under any name only from the origin that CORS allows", () => {
+  const read = (origin: string) => browserRequests(CORS).checkRead({ host: "a.example", origin });
+  expect(read("https://ui.example")).toBeUndefined();
+  expect(read("https://evil.example")).toBeDefined();
+});
+
 test.each<[string, Record<string, string>, Http?]>([
   ["another site", { ...OWN, "sec-fetch-site": "cross-site", origin: "https://evil.example" }],
   ["another port", { ...OWN, "sec-fetch-site": "same-site", origin: "http://127.0.0.1:3000" }],
@@ -97,9 +109,9 @@ test.each<[string, Record<string, string>, Http?]>([
 
 // The page at http://evil.example:8500 resolves its name to the agent's address: DNS rebinding.
 test.each(["evil.example:8500", "evil.example", "evil.example:80"])(
-  "rejects a write from a web page whose host is %s, on all addresses",
+  "rejects a write from a web page whose host is %s",
   (host) => {
-    const requests = browserRequests({}, ["0.0.0.0"]);
+    const requests = browserRequests();
     const page = { host, origin: `http://${host}` };
     const text = `unknown name in the Host header: "${host}". To allow it, add the name to http_config.allowed_hosts`;
     for (const headers of [page, { ...page, "sec-fetch-site": "same-origin" }]) {
@@ -140,7 +152,11 @@ test("rejects a form that a web page sends, but not its reads", async () => {
     platform: nodePlatform(),
     handlers: { "KVS.Apply": () => true, "Status.Leader": () => "" },
   });
-  const headers = { Origin: "http://evil.example", "Content-Type": "text/plain" };
+  const headers = {
+    Host: "localhost",
+    Origin: "http://evil.example",
+    "Content-Type": "text/plain",
+  };
   const write = await server.send({ method: "PUT", path: "/v1/kv/a", headers, body: "1" });
   expect([write.status, server.delegate.calls]).toEqual([403, []]);
   expect((await server.send({ path: "/v1/status/leader", headers })).status).toBe(200);

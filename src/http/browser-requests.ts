@@ -3,13 +3,10 @@
  *
  * - Cross-site request forgery: a page of another origin sends a write. Browsers mark it with
  *   `Sec-Fetch-Site` and `Origin`, which other clients do not send.
- * - DNS rebinding: a page resolves its own name to 127.0.0.1, so the browser mistakes the agent for
- *   the page's server. The `Host` header contains this name. Writes of browsers are therefore
- *   accepted only for known names, on all listeners. On a loopback address, reads are checked too,
- *   but only with the agent's port: a reverse proxy that forwards the `Host` of its clients
- *   forwards its own port.
- *
- * A write with a secret token needs no known name, because a hostile page does not have that token.
+ * - DNS rebinding: a page resolves its own name to the agent's address, so the browser mistakes the
+ *   agent for the page's server. The `Host` header contains this name. A browser therefore needs a
+ *   known name or a secret token, for all requests and on all listeners. Other clients need
+ *   neither.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -21,26 +18,17 @@ import type { HttpRequest } from "./request.ts";
 
 /** Names of the host's loopback interface in containers of Docker and Podman. */
 const CONTAINER_HOST_NAMES = ["host.docker.internal", "host.containers.internal"];
-const ACCEPTED_HOSTS_MAX = 4;
-const WILDCARDS = new Set(["0.0.0.0", "::"]);
-const HOST = /^(\[[^\]]*\]|[^:]*)(?::(\d*))?$/;
+const HOST = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/;
 
 export class BrowserRequests {
-  readonly #port: string;
-  /** Whether connections from a loopback address arrive at a listener on a loopback address. */
-  readonly #checksLoopback: boolean;
   /** The host names from `http_config.allowed_hosts`, normalized. */
   readonly #configuredNames: ReadonlySet<string>;
   readonly #ownNames: ReadonlySet<string>;
   /** `.localhost` and the cluster's DNS domains, in which outsiders cannot create names. */
   readonly #ownSuffixes: readonly string[];
   readonly #cors: { readonly origin: string; readonly methods: ReadonlySet<string> };
-  /** The last accepted values of Host: clients send the same one with each request. */
-  readonly #acceptedHosts = new Set<string>();
 
-  constructor({ http, httpAddrs, nodeName, ports, dnsDomain, dnsAltDomain }: RuntimeConfig) {
-    this.#port = String(ports.http);
-    this.#checksLoopback = !httpAddrs.some((address) => WILDCARDS.has(address));
+  constructor({ http, nodeName, dnsDomain, dnsAltDomain }: RuntimeConfig) {
     this.#configuredNames = new Set(http.allowedHosts.map(normalizeName));
     this.#ownNames = new Set(["localhost", normalizeName(nodeName), ...CONTAINER_HOST_NAMES]);
     this.#ownSuffixes = ["localhost", dnsDomain, dnsAltDomain]
@@ -58,21 +46,14 @@ export class BrowserRequests {
   }
 
   /**
-   * Checks the header `Host` of a request from this machine, against DNS rebinding.
+   * Examines the headers of a read.
    *
-   * @throws {RollcallError} `request/forbidden` for an unknown name of a loopback address
+   * @returns the error for a page with an unknown name, which applies unless `hasSecretToken`;
+   *   undefined if the read is accepted
    */
-  checkHost(host: string | undefined, peerHost: string): void {
-    if (host === undefined || this.#acceptedHosts.has(host)) return;
-    if (!this.#checksLoopback || !isLoopback(peerHost)) return;
-    if (!this.#isAllowedHost(host)) {
-      throw new RollcallError(
-        "request/forbidden",
-        `Unknown name in the Host header: ${goQuote(host)}. Use an IP address or localhost, or add the name to http_config.allowed_hosts`,
-      );
-    }
-    if (this.#acceptedHosts.size === ACCEPTED_HOSTS_MAX) this.#acceptedHosts.clear();
-    this.#acceptedHosts.add(host);
+  checkRead(headers: IncomingHttpHeaders): RollcallError | undefined {
+    if (!isBrowser(headers) || this.#allowsOrigin(headers.origin)) return undefined;
+    return this.#checkHost(headers.host);
   }
 
   /**
@@ -83,22 +64,16 @@ export class BrowserRequests {
    * @throws {RollcallError} `request/forbidden` for a write from a web page of another origin
    */
   checkWrite(method: string, headers: IncomingHttpHeaders): RollcallError | undefined {
+    if (!isBrowser(headers)) return undefined;
     const { host, origin } = headers;
     const site = headers["sec-fetch-site"];
-    // Only browsers send these headers, so a request with neither comes from another program.
-    if (origin === undefined && site === undefined) return undefined;
     // As for any request with a preflight, the configuration must allow both the origin and the
     // method.
-    const { origin: allowedOrigin, methods } = this.#cors;
-    const isAllowed = allowedOrigin === "*" || (origin !== undefined && allowedOrigin === origin);
-    if (isAllowed && (methods.has(method) || methods.has("*"))) return undefined;
+    const { methods } = this.#cors;
+    if (this.#allowsOrigin(origin) && (methods.has(method) || methods.has("*"))) return undefined;
 
     if (site === undefined ? this.#isOwnOrigin(origin, headers) : OWN_SITES.has(site)) {
-      if (host === undefined || this.#isAllowedName(HOST.exec(host)?.[1])) return undefined;
-      return new RollcallError(
-        "request/forbidden",
-        `Rejected a write from a web page with an unknown name in the Host header: ${goQuote(host)}. To allow it, add the name to http_config.allowed_hosts`,
-      );
+      return this.#checkHost(host);
     }
 
     // Without Sec-Fetch-Site, the agent's own page looks foreign behind a proxy that replaces Host.
@@ -115,11 +90,17 @@ export class BrowserRequests {
     return error;
   }
 
-  #isAllowedHost(host: string): boolean {
-    const parts = HOST.exec(host);
-    if (parts === null) return false;
-    const [, name = "", port = "80"] = parts;
-    return port !== this.#port || this.#isAllowedName(name);
+  #allowsOrigin(origin: string | undefined): boolean {
+    const allowed = this.#cors.origin;
+    return allowed === "*" || (origin !== undefined && allowed === origin);
+  }
+
+  #checkHost(host: string | undefined): RollcallError | undefined {
+    if (host === undefined || this.#isAllowedName(HOST.exec(host)?.[1])) return undefined;
+    return new RollcallError(
+      "request/forbidden",
+      `Rejected a request from a web page with an unknown name in the Host header: ${goQuote(host)}. To allow it, add the name to http_config.allowed_hosts`,
+    );
   }
 
   #isAllowedName(name: string | undefined): boolean {
@@ -149,6 +130,20 @@ export class BrowserRequests {
       hosts.some((host) => host === address || host === name) || this.#configuredNames.has(name)
     );
   }
+}
+
+/**
+ * Returns whether a browser has sent the request, judging by headers that a page can neither
+ * remove nor add.
+ */
+function isBrowser(headers: IncomingHttpHeaders): boolean {
+  if (headers.origin !== undefined || headers["sec-fetch-site"] !== undefined) return true;
+  // Node's `fetch` sends this header and `Accept-Language`. Browsers send it only together with
+  // `Sec-Fetch-Site`.
+  if (headers["sec-fetch-mode"] !== undefined) return false;
+  // A read without TLS has none of the headers above. Every browser has "Gecko" in its user agent,
+  // whereas "Mozilla/" is also in those of PowerShell and of uptime monitors.
+  return headers["accept-language"] !== undefined || /Gecko/.test(headers["user-agent"] ?? "");
 }
 
 /**
@@ -185,5 +180,3 @@ const OWN_SITES = new Set(["same-origin", "none"]);
 const normalizeName = (name: string): string => name.toLowerCase().replace(/\.$/, "");
 
 const isIp = (name: string): boolean => name.startsWith("[") || parseIp(name) !== undefined;
-
-const isLoopback = (ip: string): boolean => ip.startsWith("127.") || ip === "::1";

@@ -243,7 +243,6 @@ export class Dispatcher {
     logged: LoggedRequest,
   ): HttpResponse | Promise<HttpResponse> {
     const { method, peer, headers } = logged.exchange;
-    settings.browserRequests.checkHost(headers.host, peer.host);
     if (settings.isBlocked(request.path, request.query)) {
       return this.#reject(respond(textBody(BLOCKED_TEXT), [], 403), logged, BLOCKED_TEXT);
     }
@@ -257,17 +256,18 @@ export class Dispatcher {
           : respond(textBody(text), ["Allow", route.allow], 405));
       return response.status === 200 ? response : this.#reject(response, logged, text);
     }
+    let refusal: RollcallError | undefined;
     if (!SAFE_METHODS.has(method)) {
       if (!settings.allowsWriteFrom(peer.host)) {
         throw new RollcallError("request/forbidden", "Access is restricted");
       }
-      const refusal = settings.browserRequests.checkWrite(method, headers);
-      if (refusal !== undefined) {
-        return hasSecretToken(request).then((isTrusted) => {
-          if (!isTrusted) throw refusal;
-          return this.#runOperation(operation, request);
-        });
-      }
+      refusal = settings.browserRequests.checkWrite(method, headers);
+    } else if (route.isPage !== true) refusal = settings.browserRequests.checkRead(headers);
+    if (refusal !== undefined) {
+      return hasSecretToken(request).then((isTrusted) => {
+        if (!isTrusted) throw refusal;
+        return this.#runOperation(operation, request);
+      });
     }
     if (method === "GET" && Number(headers["content-length"] ?? 0) > 0) {
       this.#logIgnoredBody(logged);

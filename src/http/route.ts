@@ -168,6 +168,11 @@ export interface Route extends RouteTraits {
   readonly metricLabels: ReadonlyMap<string, Labels>;
   /** Replaces the default responses to OPTIONS and to methods that the route does not have. */
   readonly otherMethods: OtherMethods | undefined;
+  /**
+   * Whether the route serves the web UI's files. Browsers can load them under any hostname, because
+   * a user needs them to log in.
+   */
+  readonly isPage?: true;
 }
 export type OtherMethods = (method: string, path: string) => HttpResponse;
 

@@ -89,7 +89,11 @@ function pageRoute(path: string, handle: (request: HttpRequest) => Promise<HttpR
     handle,
   } as const;
   // Consul has no metrics for these requests.
-  return { ...defineRoute(path, "Web UI", { GET: operation }), metricLabels: new Map() };
+  return {
+    ...defineRoute(path, "Web UI", { GET: operation }),
+    metricLabels: new Map(),
+    isPage: true,
+  };
 }
 
 function serveBuiltFiles({

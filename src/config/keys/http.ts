@@ -14,7 +14,7 @@ export const HTTP_KEYS: readonly KeyRow[] = [
     "Networks allowed to send HTTP write requests. If empty, all networks are allowed.",
     { debugName: "AllowWriteHTTPFrom" }),
   copied("http_config.allowed_hosts", "texts", [], "http.allowedHosts",
-    "Hostnames to accept in addition to `localhost`, the node name and names in the cluster's DNS domain. Applies to requests to a loopback address and to writes from web pages that don't send a secret token."),
+    "Hostnames under which browsers can use the API without a secret token, in addition to IP addresses, `localhost`, the node name and names in the cluster's DNS domain. Other clients can use any hostname."),
   copied("http_config.use_cache", "flag", true, "http.useCache",
     "Serves HTTP requests with the `cached` parameter from the agent's cache. If false, the agent ignores that parameter.",
     { debugName: "HTTPUseCache" }),

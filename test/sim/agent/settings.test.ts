@@ -271,8 +271,12 @@ test("http_config.allowed_hosts permits a host name", async () => {
   await using running = await startTestAgent('http_config { allowed_hosts = ["consul.example"] }');
   const { http } = running.agent.config.ports;
   const status = async (name: string): Promise<number> =>
-    (await running.send({ path: "/v1/status/leader", headers: { Host: `${name}:${http}` } }))
-      .status;
+    (
+      await running.send({
+        path: "/v1/status/leader",
+        headers: { Host: `${name}:${http}`, "Accept-Language": "en" },
+      })
+    ).status;
   expect([await status("consul.example"), await status("evil.example")]).toEqual([200, 403]);
 });
 

@@ -164,10 +164,10 @@ export const HTTP_API: Rows = {
   },
   "web-pages": {
     subject:
-      "Browser requests from web pages, and requests that reach a loopback address under another hostname",
+      "Browser requests under an unknown hostname, and writes from web pages on other origins",
     consul: "The agent accepts them",
     rollcall:
-      "The agent [rejects them](#requests-from-web-pages), unless `http_config` allows the page or the hostname. The agent's own pages can also write with a secret ACL token",
+      "The agent [rejects them](#requests-from-web-pages), unless `http_config` allows the page or the hostname. The agent's own pages work under any hostname with a secret ACL token",
     reason: "A malicious page could use an operator's browser to reach the agent",
     noDetector: BY_REQUESTS,
   },

@@ -20,6 +20,8 @@ export type ErrorReason =
   | "token-unresolved"
   /** The token, policy, role, binding rule or auth method that the request names does not exist. */
   | "acl-record-missing"
+  /** A browser without a secret token has used a hostname that the agent does not know. */
+  | "hostname-unknown"
   | "acls-disabled"
   | "acls-bootstrapped"
   | "reset-index-wrong"
@@ -132,6 +134,7 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   [/^ACL not found: auth method /, "acl-record-missing"],
   [RECORD_MISSING, "acl-record-missing"],
   [/^(?:no valid token ID provided: |ACL system must be [a-z ]+: )?ACL not found/, "token-unknown"],
+  [/^Rejected a request from a web page with an unknown name/, "hostname-unknown"],
   [/^ACL support disabled/, "acls-disabled"],
   [/^Local tokens are disabled/, "local-tokens-disabled"],
   [/^Invalid (?:ACL resource|access level)/, "invalid-authorization"],

@@ -20,6 +20,9 @@ export const ERROR_TEXTS: Readonly<Record<ErrorReason, readonly string[]>> = {
     "policy not found in namespace default: ACL not found",
     'ACL not found: auth method "ci" not found',
   ],
+  "hostname-unknown": [
+    'Rejected a request from a web page with an unknown name in the Host header: "a.example". To allow it, add the name to http_config.allowed_hosts',
+  ],
   "acls-disabled": ["ACL support disabled"],
   "acls-bootstrapped": [
     "ACL bootstrap no longer allowed (reset index: 7)",

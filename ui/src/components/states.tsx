@@ -64,6 +64,7 @@ export function Failure({ title, error, needs }: FailureProps) {
       </Notice>
     );
   }
+  if (reasonOf(error) === "hostname-unknown") return <UnknownHostname title={title} />;
   if (isForbidden(error)) {
     return <Denied title={title} needs={needs} />;
   }
@@ -84,6 +85,22 @@ export function Failure({ title, error, needs }: FailureProps) {
       <button type="button" onClick={() => location.reload()}>
         Reload
       </button>
+    </Notice>
+  );
+}
+
+/** Explains why the agent refuses this page's requests unless they have a secret token. */
+function UnknownHostname({ title }: Pick<FailureProps, "title">) {
+  const { hasAcls, node } = agentSettings;
+  const start = hasAcls ? "Log in with a token, or add" : "To use the UI under this name, add";
+  const text = `${start} \`${location.hostname}\` to \`http_config.allowed_hosts\` on ${node}.`;
+  return (
+    <Notice icon={Lock} title={title} text={text}>
+      {hasAcls && (
+        <button type="button" class="primary" onClick={() => (isLoginOpen.value = true)}>
+          Log in
+        </button>
+      )}
     </Notice>
   );
 }

@@ -3932,7 +3932,7 @@ export interface HealthCheck {
   readonly Timeout: string;
   /** The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0. */
   readonly ExposedPort: number;
-  /** How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. */
+  /** How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. Unless the token can write the check, `***` replaces its header values, body and script arguments, and the credentials and query in its URL. */
   readonly Definition: HealthCheckDefinition;
   /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex: number;
@@ -4077,7 +4077,7 @@ export interface HealthCheckInput {
   readonly Timeout?: string;
   /** The proxy port that the agent runs this check through if `Expose.Checks` is set, otherwise 0. */
   readonly ExposedPort?: number;
-  /** How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. */
+  /** How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. Unless the token can write the check, `***` replaces its header values, body and script arguments, and the credentials and query in its URL. */
   readonly Definition?: HealthCheckDefinitionInput;
   /** The Raft index (the position in the cluster's write log) at which the record was created. Set by the servers. */
   readonly CreateIndex?: number;

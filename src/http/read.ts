@@ -12,6 +12,7 @@ import {
   type QueryOptions,
 } from "../rpc/index.ts";
 import { cacheHeaders, parseCacheControl } from "./cache-control.ts";
+import { hideCheckSecrets } from "./check-secrets.ts";
 import { blockingTimeoutMs, tokenOf } from "./query-options.ts";
 import type { HttpRequest } from "./request.ts";
 
@@ -127,7 +128,8 @@ export async function readCacheable<M extends ReadName>(
 ): Promise<{ readonly reply: Methods[M]["reply"]; readonly cache: readonly string[] }> {
   try {
     if (!request.wantsCached) {
-      return { reply: await sendRead(request, method, args), cache: NO_HEADERS };
+      const reply = hideCheckSecrets(request, method, await sendRead(request, method, args));
+      return { reply: reply instanceof Promise ? await reply : reply, cache: NO_HEADERS };
     }
     const { cache, platform } = request.context;
     const control = parseCacheControl(request.header("cache-control"));
@@ -142,7 +144,8 @@ export async function readCacheable<M extends ReadName>(
     const { reply, ageMs } = await (args.MinQueryIndex > 0
       ? cache.wait(method, query, control, request.signal)
       : cache.read(method, query, control));
-    return { reply, cache: cacheHeaders(ageMs) };
+    const shown = hideCheckSecrets(request, method, reply);
+    return { reply: shown instanceof Promise ? await shown : shown, cache: cacheHeaders(ageMs) };
   } catch (error) {
     throw failRead(request, error);
   }
@@ -155,7 +158,8 @@ export async function read<M extends ReadName>(
   args: Methods[M]["args"] & QueryOptions,
 ): Promise<Methods[M]["reply"]> {
   try {
-    return await sendRead(request, method, args);
+    const reply = hideCheckSecrets(request, method, await sendRead(request, method, args));
+    return reply instanceof Promise ? await reply : reply;
   } catch (error) {
     throw failRead(request, error);
   }

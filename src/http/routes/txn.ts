@@ -14,6 +14,7 @@ import {
 } from "../../model/index.ts";
 import { checkObject, serviceObject } from "../audit.ts";
 import { rejectBlockedKey } from "../blocked-endpoints.ts";
+import { hideCheckSecrets } from "../check-secrets.ts";
 import {
   DC_PARAMETERS,
   queryOptions,
@@ -50,7 +51,8 @@ async function runTransaction(request: HttpRequest): Promise<HttpResponse> {
   request.isReadOnlyTransaction = true;
   if (request.use !== undefined) request.use.isVisit = request.isVisit;
   const options = queryOptions(request);
-  const { value, meta } = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
+  const reply = await request.context.delegate.call("Txn.Read", { ...options, Ops: ops });
+  const { value, meta } = await hideCheckSecrets(request, "Txn.Read", reply);
   noteDenial(request, value);
   const body = resultsBody({ ...value, ...metaFields({ ...meta, LastContactMs: 0 }) });
   const headers = [
@@ -66,7 +68,8 @@ async function write(request: HttpRequest, Ops: readonly TxnOp[]): Promise<HttpR
   const plain = { Datacenter: request.query.get("dc"), Token: tokenOf(request), Ops };
   const hasExpiry = Ops.some(({ KV }) => KV?.DirEnt.ExpiresAt !== undefined);
   const args = hasExpiry ? { ...plain, hasExpiry } : plain;
-  const response = await request.context.delegate.call("Txn.Apply", args);
+  const value = await request.context.delegate.call("Txn.Apply", args);
+  const { value: response } = await hideCheckSecrets(request, "Txn.Apply", { value });
   noteDenial(request, response);
   return respond(writtenBody(response), [], statusOf(response));
 }

@@ -14,6 +14,7 @@ import {
 } from "../../model/index.ts";
 import { clientOfToken, hashableKeyOf } from "../../platform/index.ts";
 import type { MethodName, Methods, QueryOptions } from "../../rpc/index.ts";
+import { hideCheckSecrets } from "../check-secrets.ts";
 import {
   DATACENTERS_PARAMETERS,
   DC_PARAMETERS,
@@ -171,7 +172,7 @@ async function watch<M extends ListMethod>(
   const format = formatOf(request);
   const read = async (minIndex: number, signal: AbortSignal): Promise<WatchResult> => {
     const result = await delegate.call(method, { ...args, MinQueryIndex: minIndex }, { signal });
-    const { value, meta } = result as unknown as {
+    const { value, meta } = (await hideCheckSecrets(request, method, result)) as unknown as {
       value: Value<M>;
       meta: { readonly Index: number };
     };

@@ -504,7 +504,7 @@ export const HealthCheck = stored(
         }),
       ),
       Definition: described(
-        "How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks.",
+        "How to run a check that was registered directly in the catalog. The servers run it only if the node's `external-node` metadata is `true`. Empty for agent checks. Unless the token can write the check, `***` replaces its header values, body and script arguments, and the credentials and query in its URL.",
         HealthCheckDefinition,
       ),
       ...RAFT_INDEXES,

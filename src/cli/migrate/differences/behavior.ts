@@ -162,6 +162,14 @@ export const HTTP_API: Rows = {
       ofConfig(({ http }) => http.blockEndpoints.filter((path) => path.startsWith("/v1/kv"))),
     ],
   },
+  "hidden-check-credentials": {
+    subject: "Credentials in a check's output, or in its `Definition` in the catalog",
+    consul: "Every token that can read the check sees them",
+    rollcall:
+      "The output has `***` in place of the URL's user, password and query. The `Definition` [shows credentials](../../SECURITY.md#where-secrets-appear) only to tokens that can write the check",
+    reason: "Many clusters let anonymous requests read all services",
+    noDetector: BY_REQUESTS,
+  },
   "web-pages": {
     subject:
       "Browser requests under an unknown hostname, and writes from web pages on other origins",

@@ -57,8 +57,8 @@ const host: CliHost = {
     : [process.execPath, fileURLToPath(new URL("../../bin/launch.cjs", import.meta.url))],
   readLicenses: async () => Buffer.from(await readBundled("licenses.txt")).toString("utf8"),
   readWebUi: () => readBundled("web-ui.json").catch(() => undefined),
-  connectHistory: async (send, clock) =>
-    (await import("./embed/index.ts")).connectHistory(send, clock),
+  connectPlanner: async (send, clock) =>
+    (await import("./embed/index.ts")).connectPlanner(send, clock),
   stdout: (output) => print("stdout", output),
   stderr: (text) => print("stderr", text),
   terminalSize: (output) => {

@@ -35,6 +35,7 @@ import { Intentions } from "./resources/intention.ts";
 import { Kv } from "./resources/kv.ts";
 import { Operator } from "./resources/operator.ts";
 import { Peerings } from "./resources/peering.ts";
+import { Planner } from "./resources/planner.ts";
 import { Queries } from "./resources/query.ts";
 import { Sessions } from "./resources/session.ts";
 import { Snapshots } from "./resources/snapshot.ts";
@@ -125,6 +126,8 @@ export class Client {
   readonly operator: Operator;
   /** The connections to other clusters. */
   readonly peering: Peerings;
+  /** Undo, restore, copy and move. */
+  readonly planner: Planner;
   /** The prepared queries, which are stored lookups of services. */
   readonly query: Queries;
   /** The sessions, which hold locks. */
@@ -173,6 +176,7 @@ export class Client {
     this.kv = new Kv(transport);
     this.operator = new Operator(transport);
     this.peering = new Peerings(transport);
+    this.planner = new Planner(transport);
     this.query = new Queries(transport);
     this.session = new Sessions(transport);
     this.snapshot = new Snapshots(transport);

@@ -3327,6 +3327,8 @@ export interface DirEntry {
   readonly CreateIndex: number;
   /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
+  /** When the key expires, in milliseconds since 1970. Omitted if the key doesn't expire. */
+  readonly ExpiresAt?: number;
 }
 
 export interface DiscoveryChainReadRequest {
@@ -3938,6 +3940,8 @@ export interface HealthCheck {
   readonly CreateIndex: number;
   /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
+  readonly PeerName?: string;
 }
 
 export interface HealthCheckDefinition {
@@ -4894,6 +4898,8 @@ export interface Node {
   readonly CreateIndex: number;
   /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
+  readonly PeerName?: string;
 }
 
 export interface NodeCoordinate {
@@ -4920,6 +4926,8 @@ export interface NodeInfo {
   readonly Services: readonly NodeService[] | null;
   /** The checks for the node and all of its service instances. */
   readonly Checks: readonly HealthCheck[] | null;
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
+  readonly PeerName?: string;
 }
 
 export interface NodeInput {
@@ -5897,6 +5905,8 @@ export interface ServiceNode {
   readonly CreateIndex: number;
   /** The Raft index at which the record was last modified. Set by the servers. Check-and-set writes use it to detect concurrent changes. */
   readonly ModifyIndex: number;
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
+  readonly PeerName?: string;
 }
 
 export interface ServicePort {
@@ -6267,6 +6277,8 @@ export interface ServiceSummary {
   readonly ConnectedWithProxy: boolean;
   /** True if the service has instances and a gateway forwards connections to it. */
   readonly ConnectedWithGateway: boolean;
+  /** The peer cluster that this record was imported from. Empty or omitted for local records. */
+  readonly PeerName?: string;
 }
 
 export interface ServiceTxnOp {

@@ -122,6 +122,22 @@ export class UndoError extends Error {
   }
 }
 
+/** Keys cannot be copied, moved or restored. Nothing was written. */
+export class PlanError extends Error {
+  /** The name of the class, which also identifies the errors of another copy of this package. */
+  override readonly name = "PlanError";
+  /**
+   * The obstacle. With `exists`, the option `force` replaces the key. With `restored`, the option
+   * `version` selects the value.
+   */
+  readonly reason: "exists" | "invalid" | "locked" | "missing" | "permission" | "restored";
+
+  constructor(reason: PlanError["reason"], message: string) {
+    super(message);
+    this.reason = reason;
+  }
+}
+
 /** Returns undefined instead of an error with status 404. */
 export const unlessMissing = <T>(call: Promise<T>): Promise<T | undefined> =>
   call.catch((error: unknown) => {

@@ -13,10 +13,23 @@ export {
   LockConflictError,
   NoAnswerError,
   NoInstanceError,
+  PlanError,
   UndoError,
 } from "./errors.ts";
 export type { LiveConfig, LiveConfigOptions, StandardSchema } from "./live-config.ts";
 export { LockLostError, type Fence, type Lock, type LockOptions } from "./lock.ts";
+export type { CopyOptions, KeyChange, WriteKeysOptions } from "./plan/plan-keys.ts";
+export type { RestoreKeyOptions, RestoreKeyPlan } from "./plan/plan-restore.ts";
+export type { UndoOptions } from "./plan/plan-undo.ts";
+export type {
+  KeyContent,
+  LeftOut,
+  Plan,
+  PlanOptions,
+  PlanResult,
+  PlanStep,
+  UndoPlan,
+} from "./plan/plan.ts";
 export type { HealthReport, Registration, RegistrationOptions } from "./registration.ts";
 export type { CallOptions, CallRequest, Consistency, Endpoint, Options } from "./request.ts";
 export type { Instance } from "./resolve.ts";
@@ -40,6 +53,7 @@ export type { Intentions } from "./resources/intention.ts";
 export { KvEntry, type Flags, type Kv, type KvVersion, type Value } from "./resources/kv.ts";
 export type { Operator } from "./resources/operator.ts";
 export type { Peerings } from "./resources/peering.ts";
+export type { Planner } from "./resources/planner.ts";
 export type { Queries } from "./resources/query.ts";
 export type { Sessions } from "./resources/session.ts";
 export type { Snapshots } from "./resources/snapshot.ts";
@@ -50,5 +64,4 @@ export type { Runtime, Timer } from "./runtime.ts";
 export type { ServiceFetch } from "./service-fetch.ts";
 export type { TlsOptions } from "./node-fetch.ts";
 export type { Answer } from "./transport.ts";
-export type { UndoOptions, UndoPlan, UndoStep } from "./undo.ts";
 export type { Watch, WatchOptions } from "./watch.ts";

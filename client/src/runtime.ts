@@ -19,6 +19,8 @@ export interface Runtime {
   fetch(url: string, init: RequestInit): Promise<Response>;
   /** Returns the time of a monotonic clock, in milliseconds. */
   nowMs(): number;
+  /** Returns the milliseconds since 1970. Default: the clock of the system. */
+  wallMs?(): number;
   /** Returns a random number that is at least 0 and less than 1. */
   random(): number;
   /** Starts a timer that calls `fire` once, after `delayMs` milliseconds. */
@@ -65,6 +67,8 @@ export const systemRuntime: Runtime = {
   warn: (message) => console.warn(`@rollcall/client: ${message}`),
   onExit,
 };
+
+export const wallMsOf = (runtime: Runtime): number => runtime.wallMs?.() ?? Date.now();
 
 /** Returns a module of Node; undefined in browsers. */
 export const nodeModule = (name: string): unknown => process?.getBuiltinModule?.(name);

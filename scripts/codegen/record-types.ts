@@ -3,7 +3,13 @@
  * `omitempty` are optional. In requests, all fields are optional, and durations can be text.
  */
 import { withoutLinks } from "../../src/http/openapi.ts";
-import { fieldKind, valuesOf, type FieldSchema, type TSchema } from "../../src/model/index.ts";
+import {
+  fieldKind,
+  outputFieldsOf,
+  valuesOf,
+  type FieldSchema,
+  type TSchema,
+} from "../../src/model/index.ts";
 
 export type Direction = "response" | "input";
 
@@ -70,7 +76,8 @@ export class RecordTypes {
   }
 
   #struct(field: FieldSchema, direction: Direction): string {
-    const lines = Object.entries(field.properties ?? {}).map(([key, property]) => {
+    const fields = direction === "response" ? outputFieldsOf(field) : (field.properties ?? {});
+    const lines = Object.entries(fields).map(([key, property]) => {
       const note = docComment(property.description);
       const isOptional = direction === "input" || property["x-omitempty"] === true;
       return `${note}  readonly ${propertyName(key)}${isOptional ? "?" : ""}: ${indented(this.typeOf(property, direction))};`;

@@ -4,7 +4,7 @@
  */
 import { createServer, type Server } from "node:http";
 import { startTestServer, type Handlers } from "../http/testkit.ts";
-import { connectHistory } from "../embed/connect-history.ts";
+import { connectPlanner } from "../embed/connect-planner.ts";
 import { RollcallError } from "../errors/index.ts";
 import { pause } from "../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../platform/sim/index.ts";
@@ -30,7 +30,7 @@ export function createTestHost(
     program: "rollcall",
     readLicenses: () => Promise.resolve("MPL-2.0\n"),
     readWebUi: () => Promise.resolve(undefined),
-    connectHistory: (send, clock) => Promise.resolve(connectHistory(send, clock)),
+    connectPlanner: (send, clock) => Promise.resolve(connectPlanner(send, clock)),
     readStdin: () => Promise.resolve(new Uint8Array()),
     readLine: () => Promise.resolve(""),
     onSignal: () => ({ [Symbol.dispose]: () => {} }),

@@ -1,4 +1,4 @@
-export { connectHistory } from "./connect-history.ts";
+export { connectPlanner } from "./connect-planner.ts";
 export {
   startEmbedded,
   type AgentOptions,

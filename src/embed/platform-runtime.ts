@@ -13,6 +13,7 @@ export function platformRuntime({
   return {
     fetch: (url, init) => fetchThrough(network, url, init),
     nowMs: () => clock.now(),
+    wallMs: () => clock.wallMs(),
     random: () => random.float(),
     after: (delayMs, fire) => {
       const timer = clock.after(delayMs, fire);

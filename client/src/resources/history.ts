@@ -2,14 +2,15 @@
  * The changes of a datacenter, with their times and authors (`/v1/history`). Consul has no history.
  */
 import type { HistoryPage, HistoryPurge } from "../endpoints.ts";
+import { UndoError } from "../errors.ts";
+import type { UndoOptions } from "../plan/plan-undo.ts";
+import type { UndoPlan } from "../plan/plan.ts";
 import type { Options } from "../request.ts";
 import type { Transport } from "../transport.ts";
-import type { UndoOptions, UndoPlan } from "../undo.ts";
+import { readHistoryPages } from "./history-pages.ts";
+import { Planner } from "./planner.ts";
 
 type ListOptions = Options<"GET /v1/history">;
-
-/** Loads at the first use, so that web pages start without it. */
-const loadUndo = () => import("../undo.ts");
 
 /**
  * The recent changes of a datacenter, with their times and authors. A token sees the changes of the
@@ -35,11 +36,8 @@ export class History {
   }
 
   /** Yields all pages of {@link list}, with the newest first. */
-  async *pages(options: ListOptions = {}): AsyncGenerator<HistoryPage, void> {
-    let page = await this.list(options);
-    for (yield page; page.Next; yield page) {
-      page = await this.list({ ...options, before: page.Next });
-    }
+  pages(options: ListOptions = {}): AsyncGenerator<HistoryPage, void> {
+    return readHistoryPages(this.#transport, options);
   }
 
   /**
@@ -50,30 +48,25 @@ export class History {
     return (await this.#transport.call("DELETE /v1/history", options)).value;
   }
 
-  /**
-   * Returns the writes that revert the request with this Raft index, without those that were made
-   * already. Writes nothing.
-   *
-   * @throws {UndoError} for a gap in the history, a withheld value, a locked key, a later change,
-   *   or a kind without undo
-   * @throws {ApiError} if the leader would refuse to restore an ACL object, for example because
-   *   another one has its name
-   */
-  async planUndo(index: number, options: UndoOptions = {}): Promise<UndoPlan> {
-    return (await loadUndo()).planUndo(
-      { transport: this.#transport, history: this },
-      index,
-      options,
-    );
+  /** Returns the writes that revert a request, as {@link Planner.planUndo} does. */
+  planUndo(index: number, options: UndoOptions = {}): Promise<UndoPlan> {
+    return new Planner(this.#transport).planUndo(index, options);
   }
 
   /**
-   * Makes the writes of a plan with check-and-set. After any error, a new plan has the remaining
-   * ones.
+   * Applies a plan as {@link Planner.apply} does, but throws unless the whole request is reverted.
+   * After any error, a new plan has the remaining steps.
    *
-   * @throws {UndoError} if a record has changed since the plan was made
+   * @throws {UndoError} if a record has changed since the plan was made, or the plan leaves one out
    */
   async undo(plan: UndoPlan): Promise<void> {
-    return (await loadUndo()).applyUndo({ transport: this.#transport, history: this }, plan);
+    const { done, leftOut, error } = await new Planner(this.#transport).apply(plan);
+    if (error !== undefined) throw error;
+
+    const changed = leftOut.find(({ reason }) => reason === "changed");
+    const first = changed ?? leftOut[0];
+    if (first === undefined) return;
+    const progress = `${done.length} of ${plan.steps.length} records were reverted`;
+    throw new UndoError(changed ? "changed" : "withheld", `${first.message}; ${progress}`);
   }
 }

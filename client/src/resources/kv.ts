@@ -52,6 +52,8 @@ export class KvEntry {
   readonly CreateIndex: number;
   /** The Raft index of the last write of the key, which {@link Kv.cas} compares. */
   readonly ModifyIndex: number;
+  /** The time at which the key expires, in milliseconds since 1970, or undefined for never. */
+  readonly ExpiresAt: number | undefined;
   readonly #exactFlags: bigint;
 
   /**
@@ -68,6 +70,7 @@ export class KvEntry {
     this.Session = entry.Session;
     this.CreateIndex = entry.CreateIndex;
     this.ModifyIndex = entry.ModifyIndex;
+    this.ExpiresAt = entry.ExpiresAt;
   }
 
   /** The number of {@link Flags} with all of its 64 bits. */
@@ -100,6 +103,8 @@ export interface KvVersion {
    * The time of the write in the format of RFC 3339, or undefined if the servers do not know it.
    */
   readonly time: string | undefined;
+  /** Whether the history has earlier versions that the token may not read. */
+  readonly hasWithheldEarlier: boolean;
 }
 
 /**
@@ -179,15 +184,17 @@ export class Kv {
    * Check-and-set: writes only if the key has not changed since `seen` was read. `undefined` stands
    * for no entry.
    *
+   * @param options with `expiresAt`, such as `seen.ExpiresAt`, the key expires at this time
    * @returns whether the value was written
    */
   cas(
     key: string,
     value: Value,
     seen: Pick<KvEntry, "ModifyIndex"> | undefined,
-    options: WriteOptions = {},
+    { expiresAt, ...options }: WriteOptions & { readonly expiresAt?: number | undefined } = {},
   ): Promise<boolean> {
-    return this.#write(key, value, { ...options, cas: seen?.ModifyIndex ?? 0 });
+    const expiry = expiresAt === undefined ? {} : { "expires-at": expiresAt };
+    return this.#write(key, value, { ...options, ...expiry, cas: seen?.ModifyIndex ?? 0 });
   }
 
   /**
@@ -290,11 +297,12 @@ export const entriesOf = (value: Found): readonly KvEntry[] =>
 const entryOf = (value: Found): KvEntry | undefined => entriesOf(value)[0];
 
 function versionOf(Key: string, version: KeyVersion): KvVersion {
-  const { Index: index, Time, IsDeleted, ...content } = version;
+  const { Index: index, Time, IsDeleted, HasWithheldEarlier, ...content } = version;
   const entry = { ...content, Key, LockIndex: 0, CreateIndex: index, ModifyIndex: index };
   return {
     entry: IsDeleted === true ? undefined : new KvEntry(entry),
     index,
     time: Time ?? undefined,
+    hasWithheldEarlier: HasWithheldEarlier === true,
   };
 }

@@ -6,6 +6,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { isRedirectedKey, type DirEntry, type KeyVersion } from "../../model/index.ts";
 import { isPathRefused, type ApiClient } from "./api-client.ts";
 import type { runKeyOperation as KeyOperation } from "./kv-transaction.ts";
+import { withExpiry } from "./with-expiry.ts";
 
 /** Loads the code for transactions, which most commands do not need. */
 const runKeyOperation: typeof KeyOperation = async (api, operation) =>
@@ -14,6 +15,8 @@ const runKeyOperation: typeof KeyOperation = async (api, operation) =>
 export interface WriteOptions {
   readonly flags?: bigint;
   readonly cas?: bigint;
+  /** When the key expires, in milliseconds since 1970. With 0, it never does. */
+  readonly expiresAt?: number;
   readonly acquire?: string;
   readonly release?: string;
   /** How long a write with `acquire` waits for the lock. Consul's servers do not wait. */
@@ -41,10 +44,18 @@ export async function putKey(
     const lockVerb = acquire === undefined ? "unlock" : "lock";
     const Verb = cas !== undefined ? "cas" : Session === "" ? "set" : lockVerb;
     const op = { Verb, Key: key, Value: value, Flags: flags, Index: cas ?? 0n, Session };
-    return (await runKeyOperation(api, op)) !== undefined;
+    return (await runKeyOperation(api, { ...op, ExpiresAt: options.expiresAt ?? 0 })) !== undefined;
   }
   const { flags, cas, acquire, release, waitMs, signal } = options;
-  const query = { flags: flags || undefined, cas, acquire, release, wait: waitOf(waitMs) };
+  const expiry = { "expires-at": options.expiresAt || undefined };
+  const query = {
+    flags: flags || undefined,
+    cas,
+    acquire,
+    release,
+    wait: waitOf(waitMs),
+    ...expiry,
+  };
   return await api.call("PUT /v1/kv/:key", { path: key, query, body: value, signal });
 }
 
@@ -150,7 +161,7 @@ export async function readPrefix(
   const query = { ...read.query, recurse: true, ...pageQuery(options) };
   const response = await api.request("GET /v1/kv/:key", { ...read, query });
   const { index, isPartial } = response;
-  return { entries: response.valueIfFound() ?? [], index, isPartial };
+  return { entries: withExpiry(response.valueIfFound() ?? [], response.body), index, isPartial };
 }
 
 /** Returns the last versions of a key, latest first; undefined if the servers keep none. */

@@ -7,6 +7,7 @@ import { classifyError } from "../../errors/index.ts";
 import { ApiTxnOps, isRedirectedKey, jsonEncoder, type DirEntry } from "../../model/index.ts";
 import type { ApiClient } from "./api-client.ts";
 import { Failure } from "../base/command.ts";
+import { withExpiry } from "./with-expiry.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);
 
@@ -85,7 +86,13 @@ export function decodeKeyResults(response: ApiResponse<"PUT /v1/txn">): KeyResul
   const { status, body } = response;
   if (status === 200) {
     const results = response.value().Results ?? [];
-    return { entries: results.flatMap((result) => result.KV ?? []), failed: [] };
+    return {
+      entries: withExpiry(
+        results.flatMap((result) => result.KV ?? []),
+        body,
+      ),
+      failed: [],
+    };
   }
   const errors = response.value(409).Errors ?? [];
   const unexpected = errors.find(({ What }) => !isConditionFailed(What));

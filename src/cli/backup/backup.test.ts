@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { archiveOf } from "../../server/backup/testkit.ts";
+import { startPlanLab } from "../plan/testkit.ts";
 import { runScripted, type ScriptedRun } from "../testkit.ts";
 
 const BACKUP = readFileSync(new URL("../../server/snapshot/testdata/backup.snap", import.meta.url));
@@ -97,34 +98,22 @@ test("restore: does not choose the backup of an empty cluster", async () => {
   expect(await restore(NEW)).toMatchObject({ exitCode: 0 });
 });
 
-test("restore -key: writes only the keys under the prefix", async () => {
+test("verify: counts the records", async () => {
   const verified = await run(["verify", "-from=b", LOST]);
   expect(verified.stdout).toMatch(
     /^Verified .*: index 51, \d+ nodes, \d+ services, [1-9]\d* keys\n$/,
   );
-  const written = Array.from({ length: 200 }, () => ({ status: 200, body: "true" }));
-  const all = await run(["restore", "-from=b", "-key=", LOST], written);
-  const [first = ""] = all.requests.map(({ request }) => request.replace(/^PUT .v1.kv./, ""));
-  const key = first.replace(/\?.*/, "");
-  const one = await run(["restore", "-from=b", `-key=${key}`, LOST], written);
-  expect(one.requests[0]).toEqual(all.requests[0]);
-  expect(one.requests.length).toBeLessThan(all.requests.length);
-  expect(one.stdout).toMatch(/^Restored \d+ keys? from dc1-/);
 });
 
 test("verify and restore -key find the keys in all parts of a large backup, and write none of a truncated one", async () => {
   const large = (await buffer(archiveOf(51, { keyCount: 12 }))).toString("latin1");
-  const responses = Array.from({ length: 3 }, () => ({ status: 200, body: "true" }));
-  const runOn = (content: string, ...args: string[]) =>
-    runScripted({
-      args: ["backup", ...args, "-from=b", LOST],
-      files: { [`b/${LOST}`]: content },
-      responses,
-    });
-  expect((await runOn(large, "verify")).stdout).toContain("0 nodes, 0 services, 12 keys");
-  expect((await runOn(large, "restore", "-key=data/1")).stdout).toContain("Restored 3 keys");
-  const truncated = await runOn(large.slice(0, -100), "restore", "-key=data/1");
-  expect(truncated).toMatchObject({ exitCode: 1, requests: [] });
+  const files = { [LOST]: large, [OLD]: large.slice(0, -100) };
+  await using lab = await startPlanLab("", files);
+  const runOn = (name: string, line: string) => lab.run(`backup ${line} -from=/repo ${name}`);
+  expect((await runOn(LOST, "verify")).output).toContain("0 nodes, 0 services, 12 keys");
+  expect([(await runOn(OLD, "restore -key=data/")).exitCode, await lab.read()]).toEqual([1, {}]);
+  expect((await runOn(LOST, "restore -key=data/1")).output).toContain("Restored 1 key");
+  expect((await runOn(LOST, "restore -key=")).output).toContain("Restored 11 keys");
 });
 
 test.each([
@@ -132,7 +121,7 @@ test.each([
   [["restore", "-from=b", "x.snap"], "There is no backup x.snap in b"],
   [["verify", "-from=empty"], "There is no backup in empty"],
   [["list", "-from=s3://"], 'invalid URL "s3://": expected s3://bucket/folder'],
-  [["restore", "-from=b", "-key=no/such", LOST], `${LOST} has no keys that start with no/such`],
+  [["restore", "-from=b", "-key=no/such", LOST], `${LOST} has no key or folder named no/such`],
 ])("backup %j: %s", async (args, message) => {
   const { exitCode, stderr, requests } = await run(args);
   expect({ exitCode, requests }).toEqual({ exitCode: 1, requests: [] });

@@ -11,8 +11,10 @@ import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
 import { confirmTarget, confirmTargetFlag, readTargetDatacenter } from "../api/confirm-target.ts";
 import { flag } from "../base/flags.ts";
-import { putKey } from "../api/kv-api.ts";
+import { formatCount } from "../kv/sync/key-folder.ts";
 import { Progress } from "../output/progress.ts";
+import { formatNotes, formatStep, showsValues, valuesFlag } from "../plan/format-plan.ts";
+import { applyPlan, connectPlanner, orRefusal } from "../plan/run-plan.ts";
 import { fromFlag, selectBackup, type SelectedBackup } from "./backup-source.ts";
 
 export const backupRestore: Command = {
@@ -23,16 +25,19 @@ Usage: rollcall backup restore [options] [NAME]
   Verifies a backup and restores it, replacing the servers' state. Defaults to
   the backup with the highest index, which holds the most recent state. You must
   pass a NAME if that backup is empty, comes from another datacenter or isn't
-  the leader's newest. In a terminal, a full restore asks for confirmation.
+  the leader's newest. In a terminal, the command asks for confirmation.
 
-  Use "-key" to restore only the keys under a prefix. This leaves other keys
-  untouched and doesn't delete keys that are missing from the backup.
+  Use -key to restore only one key or folder. This deletes nothing, and only
+  overwrites existing keys if you pass -force. Otherwise, it restores the missing
+  keys, lists those that differ from the backup, and exits with code 1.
 
       $ rollcall backup restore
       $ rollcall backup restore -key=app/`,
   flags: [
     fromFlag,
-    flag("text", "key", "Restore only the keys that start with this prefix."),
+    flag("text", "key", "Restore only this key, or the keys in this folder."),
+    flag("bool", "force", "With -key, overwrite keys that differ from the backup."),
+    valuesFlag,
     confirmTargetFlag,
     ...clientFlags,
     ...serverFlags,
@@ -75,12 +80,17 @@ async function readBackup(context: CommandContext): Promise<VerifiedBackup> {
     throw new Failure(`Nothing was restored. To restore ${name} anyway, pass its name.`);
   }
 
+  // `-key=shop` must not include `shopping/`.
+  const key = flags.text("key");
+  const folder = key === "" || key.endsWith("/") ? key : `${key}/`;
   const entries: DirEntry[] = [];
   let hasData = false as boolean;
   const slices = progress.track("Verifying the backup", backup.read());
   const scanning = scanBackup(slices, platform, (part) => {
     hasData ||= hasUserData(part);
-    if (flags.has("key")) entries.push(...new ReadView(part).keysUnder(flags.text("key")));
+    for (const entry of flags.has("key") ? new ReadView(part).keysUnder(key) : []) {
+      if (entry.Key === key || entry.Key.startsWith(folder)) entries.push(entry);
+    }
   });
   const index = await prefixErrors(`${name} is damaged`, scanning);
 
@@ -118,15 +128,23 @@ async function restoreKeys(
   { name, entries }: VerifiedBackup,
 ): Promise<void> {
   if (entries.length === 0) {
-    throw new Failure(`${name} has no keys that start with ${context.flags.text("key")}`);
+    throw new Failure(`${name} has no key or folder named ${context.flags.text("key")}`);
   }
 
-  using progress = new Progress(context, "Connecting to the agent");
-  for (const [at, { Key, Value, Flags }] of entries.entries()) {
-    progress.set(`Restoring key ${at + 1} of ${entries.length}`);
-    const writing = putKey(api, Key, Value ?? new Uint8Array(), { flags: Flags });
-    await prefixErrors(`Error writing ${Key}`, writing);
-  }
-  const count = entries.length === 1 ? "1 key" : `${entries.length} keys`;
+  const keys = entries.map(({ Key, Value, Flags: exactFlags, ExpiresAt }) => {
+    return { Key, Value: Value ?? new Uint8Array(), exactFlags, ExpiresAt };
+  });
+  const planner = await connectPlanner(context, api);
+  const planning = planner.planWrite(keys, { force: context.flags.bool("force") });
+  const plan = await orRefusal(`restore keys from ${name}`, planning);
+
+  const style = { verb: "Restore", showsValues: showsValues(context) };
+  for (const step of plan.steps) context.stdout(formatStep(step, style));
+  context.stdout(formatNotes(plan));
+  const count = formatCount(plan.steps.length, "key");
+  if (plan.steps.length > 0) await confirmTarget(context, api, `This restores ${count}`);
+
+  using progress = new Progress(context, `Restoring ${count}`);
+  await applyPlan(planner, plan, ({ length }) => `Restored ${formatCount(length, "key")}`);
   progress.print(`Restored ${count} from ${name}\n`);
 }

@@ -3,6 +3,7 @@
  * type `Command`; `registry.ts` lists all of them, and `run-cli.ts` parses the command line for
  * them.
  */
+import type { Planner } from "@rollcall/client";
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type {
@@ -31,11 +32,11 @@ export interface CliHost {
   readonly readLicenses: () => Promise<string>;
   /** Returns the built web UI (scripts/build/build-ui.ts); undefined if it was not built. */
   readonly readWebUi: () => Promise<Uint8Array | undefined>;
-  /** Loads `client.history` of `@rollcall/client`, which this module may not import. */
-  readonly connectHistory: (
+  /** Loads `client.planner` of `@rollcall/client`, which this module may not import. */
+  readonly connectPlanner: (
     send: (url: string, init: RequestInit) => Promise<Response>,
     clock: Clock,
-  ) => Promise<ClientHistory>;
+  ) => Promise<Planner>;
   readonly stdout: (output: string | Uint8Array) => void;
   readonly stderr: (text: string) => void;
   /** Returns the size of the terminal that shows an output, or undefined for a pipe or a file. */
@@ -80,18 +81,6 @@ export interface CliHost {
    * @returns whether the message came from this process, and not from `systemd-notify`
    */
   readonly notifySystemd?: (address: string) => Promise<boolean>;
-}
-interface ClientHistory {
-  planUndo(
-    index: number,
-    options: { prefix: string; skipChanged: boolean; ignoreGaps: boolean },
-  ): Promise<UndoPlan>;
-  undo(plan: UndoPlan): Promise<void>;
-}
-interface UndoPlan extends Record<"warnings" | "skipped", readonly string[]> {
-  readonly steps: readonly (Record<"kind" | "name" | "id", string> &
-    Record<"current" | "restored", Uint8Array | undefined> &
-    Record<"currentFlags" | "restoredFlags", bigint>)[];
 }
 export type OutputName = "stdout" | "stderr";
 export type TerminalSize = Readonly<{ columns: number; rows: number }>;

@@ -99,7 +99,7 @@ test("a deleted policy returns with its ID, also after a restart, and its tokens
   await lab.cluster.clock.run(5000);
   expect([await canWrite(lab.token), await canWrite(lab.member)]).toEqual([false, false]);
   expect(
-    (await run(`undo ${index}`)).replace(lab.policy.ID, "ID").replaceAll(`${index}`, "N"),
+    (await run(`undo -values ${index}`)).replace(lab.policy.ID, "ID").replaceAll(`${index}`, "N"),
   ).toBe(
     `Restore acl policy/shop
   + {

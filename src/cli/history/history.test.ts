@@ -97,7 +97,7 @@ test("history and undo print the difference of an intention", async () => {
   expect(history.output).toMatch(
     /web: allow → deny\n[^]*- +"Action": "allow",\n +\+ +"Action": "deny",\n/,
   );
-  const { output } = await lab.run(`undo -yes ${await lab.lastIndex()}`);
+  const { output } = await lab.run(`undo -yes -values ${await lab.lastIndex()}`);
   expect(output.replaceAll(/request \d+/g, "request N")).toMatchInlineSnapshot(`
     "Restore intention db
             {
@@ -154,7 +154,7 @@ test.each([
   ["history purge", page({ Purged: ["s1"], Missing: ["s2"] }), "Not purged: s2."],
   ["undo 5", page({ Server: "" }), "has no history"],
   ["undo 5x", page({}), "INDEX must be an index"],
-  ["kv restore -recurse a/", page({}), "no recursive delete under a/"],
+  ["kv restore -recurse a/", page({}), "no deletion under a/"],
 ])("%s fails", async (line, response, expected) => {
   const { exitCode, stderr } = await runScripted({ args: line.split(" "), responses: [response] });
   expect([exitCode, stderr]).toEqual([1, expect.stringContaining(expected)]);
@@ -177,7 +177,7 @@ test("undo writes only after the confirmation", async () => {
   await lab.run("kv put -flags=7 a old");
   await lab.run("kv put a new");
   const index = await lab.lastIndex();
-  const declined = await lab.run(`undo ${index}`, "y");
+  const declined = await lab.run(`undo -values ${index}`, "y");
   expect(declined).toMatchInlineSnapshot(`
     {
       "exitCode": 1,
@@ -187,7 +187,6 @@ test("undo writes only after the confirmation", async () => {
       + old
 
     This reverts 1 change from request 4.
-    Keys that the token cannot read, or that the history does not record, are left unchanged.
     Type "yes" to continue: 
     Nothing was changed.
     ",
@@ -239,7 +238,7 @@ test("undo refuses a key that JSON cannot name", async () => {
   expect((await lab.run(`undo -yes ${await lab.lastIndex()}`)).output).toContain("not valid UTF-8");
 });
 
-test("kv restore -recurse reverts the last recursive delete, and nothing else", async () => {
+test("kv restore -recurse reverts the last deletion, and nothing else", async () => {
   await using lab = await start();
   const names = Array.from({ length: 100 }, (_, at) => `shop/${at}`);
   for (const key of [...names, "shop/gone", "shopping"]) {
@@ -247,9 +246,7 @@ test("kv restore -recurse reverts the last recursive delete, and nothing else", 
   }
   await lab.run("kv delete shop/gone");
   await lab.run("kv delete -recurse shop");
-  for (const line of ["kv put shop/7 later", "kv put shop/new x", "kv delete shop/new"]) {
-    await lab.run(line);
-  }
+  await lab.run("kv put shop/7 later");
   expect(await lab.run("kv restore -recurse -yes shop/")).toEqual({
     exitCode: 1,
     output: expect.stringMatching(

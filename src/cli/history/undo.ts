@@ -1,6 +1,5 @@
-/** `rollcall undo`: reverts one request. The rules are in client/src/undo.ts. */
-import type { ApiRequest } from "../../api/index.ts";
-import { messageOf, RollcallError } from "../../errors/index.ts";
+/** `rollcall undo`: reverts one request. The rules are in client/src/plan/. */
+import type { Planner, UndoOptions, UndoPlan } from "@rollcall/client";
 import { describeUsers } from "../acl/recent-users.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
@@ -12,7 +11,9 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { formatDifference, linesOf, printable } from "../output/difference.ts";
+import { printable } from "../output/difference.ts";
+import { formatNotes, formatStep, showsValues, valuesFlag } from "../plan/format-plan.ts";
+import { applyPlan, connectPlanner, orRefusal } from "../plan/run-plan.ts";
 
 export const undoFlags = [
   flag(
@@ -25,6 +26,7 @@ export const undoFlags = [
     "skip-changed",
     "Skip anything that is locked or has since changed, and revert the rest.",
   ),
+  valuesFlag,
   flag("bool", "yes", "Skip the confirmation prompt."),
 ];
 
@@ -40,9 +42,10 @@ export const undo: Command = {
 Usage: rollcall undo [options] INDEX
 
   Reverts the changes that a single request made to keys, config entries,
-  intentions, policies, roles or binding rules. Use "rollcall history" to find
-  the request's index. The command shows a diff, asks for confirmation and never
-  overwrites a later write.
+  intentions, prepared queries, policies, roles or binding rules. Use "rollcall
+  history" to find the request's index. The command shows a plan, asks for
+  confirmation and never overwrites a later write. If it can't revert the whole
+  request, it lists what is missing and exits with code 1.
 
   A deleted policy or role is restored with its original ID, so tokens that used
   it work again. This requires acl:write.
@@ -57,94 +60,66 @@ Usage: rollcall undo [options] INDEX
       throw new Failure('Error! INDEX must be an index from "rollcall history"');
     }
     using api = await createApiClient(context);
-    return await runUndo(context, api, Number(index));
+    return await runUndo(context, api, `undo ${index}`, (planner, options) =>
+      planner.planUndo(Number(index), options),
+    );
   },
 };
 
 /**
- * Prints the plan, and runs it after a confirmation.
+ * Prints the plan, and applies it after a confirmation.
  *
+ * @param job completes "Cannot …"
  * @returns the exit code
  */
 export async function runUndo(
   context: CommandContext,
   api: ApiClient,
-  index: number,
-  prefix = "",
+  job: string,
+  makePlan: (planner: Planner, options: UndoOptions) => Promise<UndoPlan>,
 ): Promise<number> {
   const { flags, stdout } = context;
-  const history = await context.connectHistory(
-    (url, init) => send(api, url, init),
-    context.platform.clock,
-  );
+  const planner = await connectPlanner(context, api);
+  const options = {
+    skipChanged: flags.bool("skip-changed"),
+    ignoreGaps: flags.bool("ignore-gaps"),
+  };
+  const plan = await orRefusal(job, makePlan(planner, options), ADVICE);
+  const { index, steps, skipped } = plan;
 
-  const plan = await history
-    .planUndo(index, {
-      prefix,
-      skipChanged: flags.bool("skip-changed"),
-      ignoreGaps: flags.bool("ignore-gaps"),
-    })
-    .catch((error: unknown) => {
-      const advice = ADVICE[(error as { readonly reason?: string }).reason ?? ""] ?? "";
-      throw new Failure(
-        `Error! Cannot undo ${index}: ${describe(error)}. Nothing was changed.${advice}`,
-      );
-    });
-
-  for (const { kind, name, id, current, restored, currentFlags, restoredFlags } of plan.steps) {
-    stdout(`${restored === undefined ? "Delete" : "Restore"} ${kind} ${printable(name)}\n`);
-    stdout(formatDifference(linesOf(current, currentFlags), linesOf(restored, restoredFlags)));
-    if (kind !== "acl" || restored !== undefined) continue;
-
-    const record = { kind: name.replace(/\/.*/s, "").replace("-", " "), id };
-    const { warning, isUsed } = await describeUsers(context, api, record);
-    if (isUsed) context.stderr(warning);
+  await printSteps(context, api, plan);
+  const count = steps.length === 1 ? "1 change" : `${steps.length} changes`;
+  if (steps.length > 0) {
+    stdout(`\nThis reverts ${count} from request ${index}.\n${formatNotes(plan)}`);
+    if (!flags.bool("yes")) {
+      stdout('Type "yes" to continue: ');
+      if ((await context.readLine()).trim() !== "yes") throw new Failure("\nNothing was changed.");
+    }
   }
-  for (const name of plan.skipped) stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
-  if (plan.steps.length === 0) {
-    const isDone = plan.skipped.length === 0;
+
+  await applyPlan(planner, plan, ({ length }) => `Reverted ${length} of ${count}`);
+  if (steps.length > 0) {
+    const rest = skipped.length > 0 ? `, and skipped ${skipped.length}` : "";
+    stdout(`Success! Reverted ${count} from request ${index}${rest}\n`);
+  } else {
+    const isDone = skipped.length === 0;
+    stdout(formatNotes(plan));
     stdout(isDone ? `Request ${index} has nothing left to undo.\n` : "Nothing was changed.\n");
-    return 0;
   }
-
-  const count = plan.steps.length === 1 ? "1 change" : `${plan.steps.length} changes`;
-  stdout(
-    `\n${[`This reverts ${count} from request ${index}.`, ...plan.warnings.map(printable)].join("\n")}\n`,
-  );
-  if (!flags.bool("yes")) {
-    stdout('Type "yes" to continue: ');
-    if ((await context.readLine()).trim() !== "yes") throw new Failure("\nNothing was changed.");
-  }
-
-  await history.undo(plan).catch((error: unknown) => {
-    throw new Failure(
-      `Error! The undo stopped: ${describe(error)}. Run the command again to see what is left.`,
-    );
-  });
-  stdout(`Success! Reverted ${count} from request ${index}\n`);
   return 0;
 }
 
-/**
- * Returns the printable message of an error. If the client library has wrapped an error of `send`,
- * it uses that inner error, which names the agent's real address.
- */
-const describe = (error: unknown): string =>
-  printable(
-    messageOf(error instanceof Error && error.cause instanceof RollcallError ? error.cause : error),
-  );
+async function printSteps(context: CommandContext, api: ApiClient, plan: UndoPlan): Promise<void> {
+  const style = { verb: "Restore", showsValues: showsValues(context) };
+  for (const step of plan.steps) {
+    context.stdout(formatStep(step, style));
+    if (step.kind !== "acl" || step.restored !== undefined) continue;
 
-/** Sends a request of the client with the settings of the command. */
-async function send(api: ApiClient, url: string, init: RequestInit): Promise<Response> {
-  const { pathname, searchParams } = new URL(url);
-  const { method, body, signal } = init as Required<ApiRequest>;
-  const response = await api.send({
-    method,
-    body,
-    signal,
-    path: decodeURIComponent(pathname),
-    query: [...searchParams],
-  });
-  const headers = { "Content-Type": "application/json" };
-  return new Response(response.body, { status: response.status, headers });
+    const record = { kind: step.name.replace(/\/.*/s, "").replace("-", " "), id: step.id };
+    const { warning, isUsed } = await describeUsers(context, api, record);
+    if (isUsed) context.stderr(warning);
+  }
+  for (const name of plan.skipped) {
+    context.stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
+  }
 }

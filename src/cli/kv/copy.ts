@@ -1,22 +1,19 @@
-/**
- * `rollcall kv cp` and `rollcall kv mv`: copy and rename keys.
- *
- * `kv mv` writes the new key and deletes the old one in one transaction, if neither has changed. So
- * a key is never lost, and never exists twice, even if the command is interrupted or another client
- * writes at the same time.
- */
-import type { DirEntry } from "../../model/index.ts";
-import { createApiClient, type ApiClient } from "../api/api-client.ts";
+/** `rollcall kv cp` and `rollcall kv mv`: copy and rename keys. */
+import type { PlanStep } from "@rollcall/client";
+import { createApiClient } from "../api/api-client.ts";
+import { withoutLeadingSlash } from "../api/kv-api.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
-import { checkArgumentCount, Failure, prefixErrors, type Command } from "../base/command.ts";
+import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { putKey, readKey, withoutLeadingSlash } from "../api/kv-api.ts";
-import { readEntries } from "./key-pages.ts";
-import { runKeyOperations } from "../api/kv-transaction.ts";
+import { printable } from "../output/difference.ts";
+import { formatNotes, formatStep } from "../plan/format-plan.ts";
+import { applyPlan, connectPlanner, orRefusal } from "../plan/run-plan.ts";
+import { formatCount } from "./sync/key-folder.ts";
 
 const FLAGS = [
   ...clientFlags,
   ...serverFlags,
+  flag("bool", "dry-run", "Show the plan without writing anything."),
   flag("bool", "force", "Overwrite existing keys."),
   flag("bool", "recurse", "Treat SOURCE and TARGET as key prefixes."),
 ];
@@ -26,8 +23,8 @@ export const kvCp: Command = {
   usage: `
 Usage: rollcall kv cp [options] SOURCE TARGET
 
-  Copies a key and its flags, but not its lock or TTL. Existing keys aren't
-  overwritten by default.
+  Copies a key with its flags and expiry time, but not its lock. If a target key
+  exists with other content, nothing is copied unless you pass -force.
 
       $ rollcall kv cp config/app config/app.old
 
@@ -35,14 +32,7 @@ Usage: rollcall kv cp [options] SOURCE TARGET
 
       $ rollcall kv cp -recurse app/ backup/app/`,
   flags: FLAGS,
-  run: (context) =>
-    transferKeys(context, "Copied", async (api, entry, key, isForced) => {
-      const condition = isForced ? {} : { cas: 0n };
-      return putKey(api, key, entry.Value ?? new Uint8Array(), {
-        flags: entry.Flags,
-        ...condition,
-      });
-    }),
+  run: (context) => transferKeys(context, "copy"),
 };
 
 export const kvMv: Command = {
@@ -50,9 +40,9 @@ export const kvMv: Command = {
   usage: `
 Usage: rollcall kv mv [options] SOURCE TARGET
 
-  Renames a key. Each key moves in a single transaction, so it is never lost and
-  never exists under both names. Locked keys can't be moved, and existing keys
-  aren't overwritten by default.
+  Renames a key, keeping its flags and expiry time. A key is only deleted once
+  it exists under its new name. Locked keys can't be moved. If a target key
+  exists with other content, nothing is moved unless you pass -force.
 
       $ rollcall kv mv config/app config/application
 
@@ -61,83 +51,39 @@ Usage: rollcall kv mv [options] SOURCE TARGET
 
       $ rollcall kv mv -recurse app/ application/`,
   flags: FLAGS,
-  run: (context) => transferKeys(context, "Moved", moveKey),
+  run: (context) => transferKeys(context, "move"),
 };
 
-/**
- * Copies or moves one entry to the key `target`.
- *
- * @returns false if the target exists
- */
-type Transfer = (
-  api: ApiClient,
-  entry: DirEntry,
-  target: string,
-  isForced: boolean,
-) => Promise<boolean>;
-
-/** The maximum number of attempts for one key. Another client can write the key again and again. */
-const ATTEMPTS_MAX = 10;
-
-async function moveKey(
-  api: ApiClient,
-  first: DirEntry,
-  target: string,
-  isForced: boolean,
-): Promise<boolean> {
-  let entry: DirEntry | undefined = first;
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-    // Another client has deleted the key, so nothing is left to move.
-    if (entry === undefined) return true;
-    const { Key, Value, Flags, Session, ModifyIndex }: DirEntry = entry;
-    if (Session !== "") throw new Failure(`Error! ${Key} is locked by session ${Session}`);
-    const { failed } = await runKeyOperations(api, [
-      { Verb: "check-index", Key, Index: BigInt(ModifyIndex) },
-      { Verb: isForced ? "set" : "cas", Key: target, Value, Flags },
-      { Verb: "delete", Key },
-    ]);
-    if (failed.length === 0) return true;
-    if (!failed.includes(0)) return false;
-    entry = (await readKey(api, Key)).entry;
-  }
-  throw new Failure(`Error! Did not move ${first.Key}: other clients keep changing it. Try again.`);
-}
-
-async function transferKeys(
-  context: Parameters<Command["run"]>[0],
-  verb: "Copied" | "Moved",
-  transfer: Transfer,
-): Promise<number> {
-  const { args, flags, stdout } = context;
+async function transferKeys(context: CommandContext, job: "copy" | "move"): Promise<number> {
+  const { args, flags, stdout, stderr } = context;
   checkArgumentCount(args, 2);
   const [source = "", target = ""] = args.map(withoutLeadingSlash);
-  const isRecursive = flags.bool("recurse");
-  if (args.length < 2 || (!isRecursive && (source === "" || target === ""))) {
+  const options = { recurse: flags.bool("recurse"), force: flags.bool("force") };
+  if (args.length < 2 || (!options.recurse && (source === "" || target === ""))) {
     throw new Failure("Error! Missing SOURCE or TARGET argument");
   }
-  if (source === target) throw new Failure("Error! SOURCE and TARGET are the same");
-  if (isRecursive && (target.startsWith(source) || source.startsWith(target))) {
-    throw new Failure(
-      "Error! One of the prefixes contains the other. Go through a temporary TARGET first.",
+
+  using api = await createApiClient(context);
+  const planner = await connectPlanner(context, api);
+  const planning = planner[job === "move" ? "planMove" : "planCopy"](source, target, options);
+  const plan = await orRefusal(`${job} ${source}`, planning, { exists: " Use -force to replace." });
+  if (flags.bool("dry-run") || (options.recurse && context.terminalSize?.("stdout"))) {
+    for (const step of plan.steps) stdout(formatStep(step, { verb: "Write", showsValues: false }));
+  }
+  stderr(formatNotes(plan));
+  if (flags.bool("dry-run")) return 0;
+
+  const verb = job === "move" ? "Moved" : "Copied";
+  // A key is moved once its original is deleted.
+  const countKeys = (steps: readonly PlanStep[]): number =>
+    steps.filter(({ name, movedKey = name }) => name === movedKey).length;
+  const total = formatCount(countKeys(plan.steps), "key");
+  const done = await applyPlan(planner, plan, (made) => `${verb} ${countKeys(made)} of ${total}`);
+  stdout(`Success! ${verb} ${formatCount(countKeys(done), "key")} to: ${target}\n`);
+  if (job === "move") {
+    stderr(
+      `The history keeps the values under ${printable(source)}. To erase a secret there, see "rollcall history purge -help".\n`,
     );
   }
-  using api = await createApiClient(context);
-  let count = 0;
-  for await (const entry of isRecursive ? readEntries(api, source) : readOne(api, source)) {
-    const key = target + entry.Key.slice(source.length);
-    const writing = transfer(api, entry, key, flags.bool("force"));
-    if (!(await prefixErrors(`Error! ${verb} ${count} keys, but not ${entry.Key}`, writing))) {
-      const done = isRecursive ? ` ${verb} ${count} keys before stopping.` : "";
-      throw new Failure(`Error! ${key} already exists. Use -force to replace it.${done}`);
-    }
-    count += 1;
-  }
-  if (count === 0) throw new Failure(`Error! No key exists at: ${source}`);
-  stdout(`Success! ${verb} ${count === 1 ? "1 key" : `${count} keys`} to: ${target}\n`);
   return 0;
-}
-
-async function* readOne(api: ApiClient, key: string): AsyncGenerator<DirEntry> {
-  const { entry } = await prefixErrors("Error querying Consul agent", readKey(api, key));
-  if (entry !== undefined) yield entry;
 }

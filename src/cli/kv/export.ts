@@ -52,9 +52,10 @@ Usage: rollcall kv export [KEY_OR_PREFIX]
 
 function formatEntries(entries: readonly DirEntry[]): string {
   if (entries.length === 0) return "[]";
-  const items = entries.map(({ Key, Flags, Value }) => {
+  const items = entries.map(({ Key, Flags, Value, ExpiresAt }) => {
     const value = encodeBase64(Value ?? new Uint8Array());
-    return `\t{\n\t\t"key": ${quote(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": "${value}"\n\t}`;
+    const expiry = ExpiresAt ? `,\n\t\t"expires_at": ${ExpiresAt}` : "";
+    return `\t{\n\t\t"key": ${quote(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": "${value}"${expiry}\n\t}`;
   });
   return `[\n${items.join(",\n")}\n]`;
 }

@@ -1,7 +1,7 @@
 /** `rollcall kv import`: writes the entries that `rollcall kv export` printed. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
-import { jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
+import { int, jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../base/command.ts";
@@ -10,7 +10,7 @@ import { Progress } from "../output/progress.ts";
 import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { putKey } from "../api/kv-api.ts";
 
-const Entry = struct("Entry", { key: text(), flags: uint64(), value: text() });
+const Entry = struct("Entry", { key: text(), flags: uint64(), value: text(), expires_at: int() });
 type Entry = Static<typeof Entry>;
 const decodeEntries = jsonDecoder(list(Entry), { unknown: "ignore" });
 
@@ -21,7 +21,8 @@ Usage: rollcall kv import [DATA]
 
   Imports the output of "rollcall kv export", one entry at a time. The import
   stops at the first error and doesn't roll back earlier entries. Keys that
-  aren't in DATA are left unchanged.
+  aren't in DATA are left unchanged. Expiring keys keep their expiry time, and
+  are skipped if it has passed.
 
       $ rollcall kv import @app.json
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
@@ -46,9 +47,14 @@ Usage: rollcall kv import [DATA]
       progress.set(`Importing key ${at + 1} of ${entries.length}`);
       const bytes = decodeValue(entry.key, entry.value);
       const key = prefix === "" ? entry.key : `${prefix}/${entry.key}`;
+      const { expires_at: expiresAt } = entry;
+      if (expiresAt !== 0 && expiresAt <= context.platform.clock.wallMs()) {
+        progress.print(`Expired: ${key}\n`);
+        continue;
+      }
       await prefixErrors(
         `Error! Failed writing data for key ${key}`,
-        putKey(api, key, bytes, { flags: entry.flags }),
+        putKey(api, key, bytes, { flags: entry.flags, expiresAt }),
       );
       progress.print(`Imported: ${key}\n`);
     }

@@ -140,9 +140,9 @@ test("cp and mv transfer any number of keys, and replace none without -force", a
   expect(await run(fixture, "kv", "mv", "-recurse", "app/", "copy/")).toEqual({
     exitCode: 1,
     output:
-      "Error! copy/00 already exists. Use -force to replace it. Moved 0 keys before stopping.\n",
+      "Error! Cannot move app/: copy/07 already exists. Nothing was changed. Use -force to replace.\n",
   });
-  expect((await run(fixture, "kv", "mv", "-recurse", "-force", "app/", "copy/")).output).toBe(
+  expect((await run(fixture, "kv", "mv", "-recurse", "-force", "app/", "copy/")).output).toContain(
     "Success! Moved 71 keys to: copy/\n",
   );
   expect(await keysOf(fixture)).toEqual([
@@ -156,11 +156,11 @@ test("cp and mv transfer any number of keys, and replace none without -force", a
 });
 
 test.each([
-  [["kv", "mv", "-recurse", "a/", "a/b/"], "One of the prefixes contains the other"],
-  [["kv", "cp", "a", "a"], "SOURCE and TARGET are the same"],
+  [["kv", "mv", "-recurse", "a/", "a/b/"], "one of the prefixes contains the other"],
+  [["kv", "cp", "a", "a"], "the source and the target are the same"],
   [["kv", "mv", "a"], "Missing SOURCE or TARGET"],
-  [["kv", "mv", "ghost", "b"], "No key exists at: ghost"],
-  [["kv", "restore", "ghost"], "No such version of ghost."],
+  [["kv", "mv", "ghost", "b"], "no key exists at: ghost"],
+  [["kv", "restore", "ghost"], "no such version of ghost."],
 ])("%j fails", async (args, expected) => {
   await using fixture = await startCommandFixture();
   await write(fixture, ["a", "a/1"]);

@@ -297,7 +297,7 @@ test("refuses a locked key, a change of the catalog, and an index without change
   await expect(undo(index + 1e6)).rejects.toMatchObject({ reason: "unknown" });
 });
 
-test("restores an intention of the legacy API, and warns of its ID and metadata", async () => {
+test("restores an intention of the legacy API, with its ID and metadata", async () => {
   const DestinationName = nextName();
   const create = async (SourceName: string): Promise<string> => {
     const body = { SourceName, DestinationName, Action: "allow", Meta: { team: "a" } };
@@ -306,12 +306,57 @@ test("restores an intention of the legacy API, and warns of its ID and metadata"
   const path = await create("web");
   await create("cart");
   await client.call("DELETE /v1/connect/intentions/:intention", { path });
-  const plan = await client.history.planUndo(await lastIndex());
-  expect(plan.warnings).toEqual([expect.stringContaining("lose their IDs and metadata")]);
-  await client.history.undo(plan);
+  await undo(await lastIndex());
+  const restored = await client.call("GET /v1/connect/intentions/:intention", { path });
+  expect(restored.value).toMatchObject({ ID: path, SourceName: "web", Meta: { team: "a" } });
   for (const source of ["web", "cart"]) {
     expect(await client.intention.get(source, DestinationName)).toMatchObject({ Action: "allow" });
   }
+});
+
+test("reverts the creation, the change and the deletion of a prepared query", async () => {
+  const Name = nextName();
+  const body = (tag: string) => ({ Name, Service: { Service: "pay", Tags: [tag] } });
+  const path = (await client.call("POST /v1/query", { body: body("old") })).value.ID;
+  const read = async () => (await client.query.list()).filter(({ ID }) => ID === path);
+  const expected = [{ ID: path, ...body("old") }];
+
+  await client.call("PUT /v1/query/:query", { path, body: body("new") });
+  await undo(await lastIndex());
+  expect(await read()).toMatchObject(expected);
+  await client.call("DELETE /v1/query/:query", { path });
+  await undo(await lastIndex());
+  expect(await read()).toMatchObject(expected);
+  await undo(await lastIndex());
+  expect(await read()).toEqual([]);
+});
+
+test("restores a prepared query without its token, and says so", async () => {
+  const body = { Name: nextName(), Token: "secret", Service: { Service: "pay" } };
+  const path = (await client.call("POST /v1/query", { body })).value.ID;
+  await client.call("DELETE /v1/query/:query", { path });
+
+  expect(
+    await client.planner.apply(await client.planner.planUndo(await lastIndex())),
+  ).toMatchObject({
+    outcome: "partly-done",
+    done: [{ id: path }],
+    leftOut: [{ message: expect.stringContaining("had a token") as string }],
+  });
+});
+
+test("reverts a move, but keeps the new key whose original has been created again", async () => {
+  const [from, to, { planner }] = [`${nextName()}/`, `${nextName()}/`, client];
+  await writeAll([set(`${from}a`, "a", 7n), set(`${from}b`, "b")]);
+  const { done } = await planner.apply(await planner.planMove(from, to, { recurse: true }));
+  await client.kv.put(`${from}b`, "c");
+
+  expect((await planner.apply(await planner.planRevert(done))).outcome).toBe("partly-done");
+  expect({ ...(await readKeys(from)), ...(await readKeys(to)) }).toEqual({
+    [`${from}a`]: "7 61",
+    [`${from}b`]: "0 63",
+    [`${to}b`]: "0 62",
+  });
 });
 
 test("keeps the large numbers of a config entry", async () => {

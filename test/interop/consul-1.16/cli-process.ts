@@ -141,7 +141,7 @@ function runRollcall(run: Invocation, output: Output): Promise<number> {
     isCalledAsConsul: true,
     readLicenses: () => Promise.resolve(""),
     readWebUi: () => Promise.resolve(undefined),
-    connectHistory: () => Promise.reject(new Error("Consul has no undo")),
+    connectPlanner: () => Promise.reject(new Error("Consul has no undo")),
     readStdin: () => Promise.resolve(input),
     readLine: () => Promise.resolve(""),
     onSignal: (name, fire) => {

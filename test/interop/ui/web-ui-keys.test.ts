@@ -135,7 +135,7 @@ test("masks a secret in the table, its versions, Changes and Undo, until a click
   expect(await page.getByRole("main").innerText()).not.toContain("USD");
 });
 
-const UNKNOWN_READERS = "Your token can't see whether a service reads its settings from here.";
+const HIDDEN_READERS = "A service that your token can't see reads its settings from here.";
 
 test("tells a weak token what it cannot see, and does not count its visit as a use", async () => {
   const rules = `key_prefix "config/" { policy = "read" } key "${FOLDER}api_key" { policy = "deny" } service "payments" { policy = "read" }`;
@@ -145,7 +145,7 @@ test("tells a weak token what it cannot see, and does not count its visit as a u
   );
   const { page } = opened;
   await page.getByText("You need write access to this key to see earlier values").waitFor();
-  await page.getByText(UNKNOWN_READERS).waitFor();
+  await page.getByText(HIDDEN_READERS).waitFor();
   await click(page, "Export");
   await page.getByText("Not exported: your token can't read all keys").waitFor();
   expect(await faultsOfLooks(opened, "keys-weak")).toEqual([]);
@@ -168,7 +168,7 @@ test("shows a team its rollout, but no verdict on instances that it cannot see",
     await cluster.createToken("team", rules),
   );
   await opened.page.getByText("Unknown: your token needs service:read and node:read").waitFor();
-  expect(await opened.page.getByText(UNKNOWN_READERS).count()).toBe(0);
+  await opened.page.getByText(HIDDEN_READERS).waitFor();
 });
 
 test("names who watches a folder, and follows a new value", async () => {
@@ -242,7 +242,7 @@ test("imports an export after a preview, keeps a later change, and undoes the im
 
   await cluster.send("PUT kv/file/b", "later");
   await click(page, "Import 3 keys");
-  await page.getByText(/^Skipped 1 key/).waitFor();
+  await page.getByText(/^Imported only 2 of 3 keys: key file\/b has just changed/).waitFor();
   expect(await values()).toEqual(["500", "later", "500"]);
   await click(page, "Cancel");
   await click(page, "Undo");
@@ -257,58 +257,67 @@ test("imports an export after a preview, keeps a later change, and undoes the im
   await page.getByText("file/a is outside empty/.").waitFor();
 });
 
-test("reports and undoes an import that fails after its first transaction", async () => {
-  const rules = 'key_prefix "half/" { policy = "write" } key "half/64" { policy = "read" }';
+test("refuses an import that would fail after its first transaction", async () => {
+  const rules = 'key_prefix "half/" { policy = "write" } key "half/128" { policy = "read" }';
   await using opened = await cluster.visit("kv/half/", await cluster.createToken("half", rules));
   const { page } = opened;
-  const items = Array.from({ length: 65 }, (_, at) => ({ key: `half/${at}`, value: "" }));
+  const items = Array.from({ length: 129 }, (_, at) => ({ key: `half/${at}`, value: "" }));
   const buffer = Buffer.from(JSON.stringify(items));
 
   await click(page, "Import…");
   await page
     .getByLabel("File", { exact: true })
     .setInputFiles({ name: "keys.json", mimeType: "application/json", buffer });
-  await click(page, "Import 65 keys");
-  expect(await page.getByRole("dialog").getByRole("alert").innerText()).toMatch(
-    /^Stopped after 64 of 65 keys: .*Permission denied/,
+  expect(await page.getByRole("dialog").getByRole("alert").innerText()).toContain(
+    "lacks permission 'key:write' on half/128",
   );
-
-  await click(page, "Cancel");
-  await click(page, "Undo");
-  await page.getByText("Undone: Imported 64 keys").waitFor();
   expect(await cluster.send("GET kv/?keys&separator=/")).not.toContain("half/");
 });
 
-test("doesn't report a move if the token may not delete the originals", async () => {
-  await cluster.writeKeys(["from/a", "from/b"]);
-  // The button needs write access to the folder, which doesn't cover these keys.
-  const rules = `key "from/" { policy = "write" }
-    key_prefix "from/" { policy = "read" } key_prefix "to/" { policy = "write" }`;
-  await using opened = await cluster.visit("kv/from/", await cluster.createToken("mover", rules));
-  const { page } = opened;
-
+async function moveFolder(page: Page, target: string): Promise<void> {
   await click(page, "Folder actions");
   await click(page, "Copy or move…");
-  await page.getByLabel("New folder").fill("to/");
+  await page.getByLabel("New folder").fill(target);
   await click(page, "Move");
-  expect(await page.getByText("2 keys from from/").last().innerText()).toMatch(
-    /Copied 2 keys .* Could not delete 2 /,
-  );
+}
+
+test.each([
+  [
+    "delete the originals",
+    'key "from/" { policy = "write" } key_prefix "from/" { policy = "read" }',
+    /^Moved 0 keys .*Permission denied/,
+  ],
+  [
+    "read all originals",
+    'key_prefix "from/" { policy = "write" } key "from/b" { policy = "deny" }',
+    /^Nothing was changed: the token can't read all keys/,
+  ],
+])("moves nothing if the token may not %s", async (name, rules, expected) => {
+  await cluster.writeKeys(["from/a", "from/b"]);
+  const all = `${rules} key_prefix "to/" { policy = "write" }`;
+  const token = await cluster.createToken(name.replaceAll(" ", "-"), all);
+  await using opened = await cluster.visit("kv/from/", token);
+
+  await moveFolder(opened.page, "to/");
+  expect(await opened.page.getByRole("dialog").getByRole("alert").innerText()).toMatch(expected);
+  expect(await cluster.send("GET kv/?keys&separator=/")).not.toContain("to/");
 });
 
-test("says what a move has written when it fails after its first transaction", async () => {
-  await cluster.writeKeys([...Array.from({ length: 64 }, (_, at) => `source/${at}`), "source/z"]);
-  const rules = 'key_prefix "" { policy = "write" } key "target/z" { policy = "deny" }';
-  await using opened = await cluster.visit("kv/source/", await cluster.createToken("most", rules));
+test("keeps the expiry time of a key that is moved, and moved back by Undo", async () => {
+  await cluster.send("PUT kv/source/grant?ttl=2h", "1");
+  const expiryOf = async (key: string) =>
+    (await cluster.send<{ ExpiresAt?: number }[]>(`GET kv/${key}`))[0]?.ExpiresAt ?? "never";
+  const expiry = await expiryOf("source/grant");
+  await using opened = await cluster.visit("kv/source/");
   const { page } = opened;
 
-  await click(page, "Folder actions");
-  await click(page, "Copy or move…");
-  await page.getByLabel("New folder").fill("target/");
-  await click(page, "Move");
-  expect(await page.getByRole("dialog").getByRole("alert").innerText()).toMatch(
-    /^Copied 64 keys to target\/ and deleted 0 originals, then stopped: .*Permission denied/,
-  );
+  await moveFolder(page, "target/");
+  await page.getByText("Moved 1 key from source/").last().waitFor();
+  expect([typeof expiry, await expiryOf("target/grant")]).toEqual(["number", expiry]);
+  await page.getByRole("status").getByRole("button", { name: "Undo", exact: true }).click();
+  await page.getByText("Undone: Moved 1 key").waitFor();
+  expect(await expiryOf("source/grant")).toBe(expiry);
+  expect(await cluster.send("GET kv/?keys&separator=/")).not.toContain("target/");
 });
 
 test("doesn't offer Delete in a row's menu to a read-only token", async () => {

@@ -10,6 +10,8 @@ import { reloadQueries, useLoaded } from "../api/live-query.ts";
 import { setQueryValue } from "../navigation/location.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
+import { countOf } from "../components/count-of.ts";
+import { problemOf } from "../kv/kv-changes.ts";
 import { writeNeedOf } from "./changes.ts";
 import { ValueDiff } from "../values/value-view.tsx";
 import { sayChanged } from "../components/messages.tsx";
@@ -22,6 +24,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
   const { value: plan, error } = useLoaded(() => api.history.planUndo(index), String(index));
   const [state, setState] = useState<"ready" | "writing" | Error>("ready");
   const steps = plan?.steps ?? [];
+  const leftOut = plan?.leftOut ?? [];
   const obstacle = useWriteObstacle(steps.map(({ kind, name }) => writeNeedOf(kind, name)));
   const object =
     steps.length === 1 ? steps[0]?.name : `${steps.length.toLocaleString("en")} records`;
@@ -29,7 +32,11 @@ export function UndoDialog({ index }: { readonly index: number }) {
   const undo = async (confirmed: UndoPlan): Promise<void> => {
     setState("writing");
     try {
-      await api.history.undo(confirmed);
+      const result = await api.planner.apply(confirmed);
+      const problem = problemOf(result);
+      if (problem !== undefined) {
+        throw new Error(`Reverted ${countOf(result.done.length, "record")}, but ${problem}`);
+      }
       sayChanged(`Undid the change to ${object}`);
       close();
     } catch (failure) {
@@ -40,7 +47,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
 
   const failure = state instanceof Error ? state : error;
   const title =
-    error !== undefined
+    error !== undefined || (steps.length === 0 && leftOut.length > 0)
       ? "This change cannot be undone"
       : plan === undefined
         ? "Preparing the preview"
@@ -64,6 +71,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
           )}
         </div>
       )}
+      <Findings texts={leftOut.slice(0, SHOWN_MAX).map(({ message }) => `Left out: ${message}.`)} />
       {failure !== undefined && (
         <p role="alert" class="field-error">
           {failure.message.charAt(0).toUpperCase() + failure.message.slice(1)}

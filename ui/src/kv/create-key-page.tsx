@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { useWriteObstacle } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
-import { deleteKey, saveKey } from "./kv-changes.ts";
+import { saveKey, undoOf } from "./kv-changes.ts";
 import { syntaxOf } from "../editor/kv-value.ts";
 import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
@@ -30,7 +30,7 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
         return;
       }
       const created = await api.kv.get(key);
-      sayChanged(`Created ${key}`, created && (() => deleteKey(api, created)));
+      sayChanged(`Created ${key}`, created && undoOf(api, [{ before: undefined, after: created }]));
       open(hrefOf({ name: "kv", dc, path: key }));
     } catch (error) {
       say(`Not created: ${(error as Error).message}`, { isError: true });

@@ -1,13 +1,12 @@
-/** The format of `rollcall kv export`: a list of `{ key, flags, value }` with Base64 values. */
-import type { KvEntry } from "@rollcall/client";
+/** The format of `rollcall kv export`: a list of `{ key, flags, value, expires_at }`. */
+import type { KeyContent } from "@rollcall/client";
 import { decodeBase64 } from "../values/value-text.ts";
 
-export type ExportedKey = Pick<KvEntry, "Key" | "Value" | "exactFlags">;
-
-export function formatExport(entries: readonly ExportedKey[]): string {
-  const items = entries.map(({ Key, Value, exactFlags }) => {
+export function formatExport(entries: readonly KeyContent[]): string {
+  const items = entries.map(({ Key, Value, exactFlags, ExpiresAt }) => {
     const value = btoa(Array.from(Value, (byte) => String.fromCharCode(byte)).join(""));
-    return `\t{ "key": ${JSON.stringify(Key)}, "flags": ${exactFlags}, "value": "${value}" }`;
+    const expiry = ExpiresAt === undefined ? "" : `, "expires_at": ${ExpiresAt}`;
+    return `\t{ "key": ${JSON.stringify(Key)}, "flags": ${exactFlags}, "value": "${value}"${expiry} }`;
   });
   return `[\n${items.join(",\n")}\n]\n`;
 }
@@ -17,7 +16,7 @@ export function formatExport(entries: readonly ExportedKey[]): string {
  *
  * @throws {Error} if the text has another format
  */
-export function parseExport(text: string): readonly ExportedKey[] {
+export function parseExport(text: string): readonly KeyContent[] {
   try {
     // Flags have 64 bits, which a JSON number would round.
     const items = JSON.parse(text.replace(/("flags"\s*:\s*)(\d+)/g, '$1"$2"')) as Record<
@@ -33,14 +32,20 @@ export function parseExport(text: string): readonly ExportedKey[] {
   }
 }
 
-function parseItem({ key, flags = "0", value }: Record<string, unknown>): ExportedKey {
+function parseItem({
+  key,
+  flags = "0",
+  value,
+  expires_at: ExpiresAt,
+}: Record<string, unknown>): KeyContent {
   if (
     typeof key !== "string" ||
     key === "" ||
     typeof value !== "string" ||
-    typeof flags !== "string"
+    typeof flags !== "string" ||
+    (ExpiresAt !== undefined && typeof ExpiresAt !== "number")
   ) {
     throw new Error("Each item needs a key and a value");
   }
-  return { Key: key, Value: decodeBase64(value), exactFlags: BigInt(flags) };
+  return { Key: key, Value: decodeBase64(value), exactFlags: BigInt(flags), ExpiresAt };
 }

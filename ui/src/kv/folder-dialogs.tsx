@@ -4,7 +4,7 @@ import { Findings } from "../components/findings.tsx";
 import { useWriteObstacle } from "../api/permission.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
-import { copyFolder, createKeys, deleteKeys, type KeyRecord } from "./kv-changes.ts";
+import { problemOf, undoOf } from "./kv-changes.ts";
 import { sizeOf } from "../api/read-entries.ts";
 import { useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../navigation/location.ts";
@@ -60,9 +60,8 @@ export function DeleteFolder({
         return;
       }
       await api.kv.deleteTree(folder);
-      sayChanged(`Deleted ${folder} with ${countOf(before.length, "key")}`, () =>
-        createKeys(api, before),
-      );
+      const changes = before.map((entry) => ({ before: entry, after: undefined }));
+      sayChanged(`Deleted ${folder} with ${countOf(before.length, "key")}`, undoOf(api, changes));
       close();
     } catch (failure) {
       say((failure as Error).message, { isError: true });
@@ -110,44 +109,26 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
 
   const run = async (isMove: boolean): Promise<void> => {
     const api = client.peek();
-    const copies: KeyRecord[] = [];
-    const removed: KeyRecord[] = [];
-    const undo = async (): Promise<void> => {
-      // If an original can't be restored, its copy is the only key that still has the value.
-      const missing = new Set(removed.map(({ Key }) => Key));
-      for (const { Key } of await createKeys(api, removed)) missing.delete(Key);
-      const spare = copies.filter(({ Key }) => !missing.has(folder + Key.slice(target.length)));
-
-      const keptCount = copies.length - (await deleteKeys(api, spare)).length;
-      if (keptCount > 0) {
-        throw new Error(
-          `${countOf(keptCount, "key")} stayed in ${target} because of later changes`,
-        );
-      }
-    };
-
     setBusy(true);
     try {
-      const { copied, skippedCount } = await copyFolder(api, folder, target, copies);
-      if (isMove) await deleteKeys(api, copied, removed);
-      const leftCount = isMove ? copied.length - removed.length : 0;
-      const verb = isMove && leftCount === 0 ? "Moved" : "Copied";
-      const sentences = [
-        `${verb} ${countOf(copies.length, "key")} from ${folder} to ${target}`,
-        skippedCount > 0 && `Skipped ${countOf(skippedCount, "existing or read-only key")}`,
-        leftCount > 0 && `Could not delete ${countOf(leftCount, "changed or read-only original")}`,
-      ];
-      sayChanged(sentences.filter(Boolean).join(". "), undo);
-      close();
-      open(hrefOf({ name: "kv", dc, path: target }));
+      const planning = api.planner[isMove ? "planMove" : "planCopy"](folder, target, {
+        recurse: true,
+      });
+      const result = await api.planner.apply(await planning);
+      // A key is moved once its original is deleted.
+      const { length } = result.done.filter(({ name, movedKey = name }) => name === movedKey);
+      const progress = `${isMove ? "Moved" : "Copied"} ${countOf(length, "key")} from ${folder} to ${target}`;
+      const problem = problemOf(result);
+      if (problem === undefined || length > 0) sayChanged(progress, undoOf(api, result.done));
+
+      if (problem === undefined) {
+        close();
+        open(hrefOf({ name: "kv", dc, path: target }));
+      } else setError(`${progress}, then stopped: ${problem}`);
     } catch (failure) {
-      const deleted = isMove ? ` and deleted ${countOf(removed.length, "original")}` : "";
-      const progress = `Copied ${countOf(copies.length, "key")} to ${target}${deleted}`;
-      // A failed delete may still have been applied, so a move's copies can be the only ones left.
-      if (copies.length > 0) sayChanged(progress, isMove ? undefined : undo);
-      setError(`${progress}, then stopped: ${(failure as Error).message}`);
-      setBusy(false);
+      setError(`Nothing was changed: ${(failure as Error).message}`);
     }
+    setBusy(false);
   };
 
   const isDisabled = isBusy || !isChosen || copyObstacle !== "";
@@ -164,7 +145,10 @@ export function CopyFolder({ dc, folder, close }: CopyFolderProps) {
           onInput={(event) => setTyped(event.currentTarget.value)}
         />
       </label>
-      <p>Existing keys are not overwritten. Locks are not copied.</p>
+      <p>
+        Keys keep their flags and expiry times, but not their locks. Existing keys are never
+        overwritten.
+      </p>
       <Findings texts={[copyObstacle]} />
       {error !== "" && (
         <p class="field-error" role="alert">

@@ -1,5 +1,5 @@
 /** Exports a folder as a file, and imports such a file after a preview. */
-import type { KvEntry } from "@rollcall/client";
+import type { Plan } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { Findings } from "../components/findings.tsx";
 import { useWriteObstacle } from "../api/permission.ts";
@@ -11,9 +11,9 @@ import { download } from "../browser.ts";
 import { countOf } from "../components/count-of.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
-import { formatExport, parseExport, type ExportedKey } from "./export-format.ts";
-import { deleteKeys, putKeys, type KeyRecord } from "./kv-changes.ts";
-import { readEntries, readTree } from "../api/read-entries.ts";
+import { formatExport, parseExport } from "./export-format.ts";
+import { problemOf, undoOf } from "./kv-changes.ts";
+import { readTree } from "../api/read-entries.ts";
 import { ValueDiff } from "../values/value-view.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [50, 3];
@@ -33,75 +33,39 @@ export async function exportFolder(folder: string): Promise<void> {
   }
 }
 
-interface ImportPlan {
-  /** The file's keys that are new or different. */
-  readonly changed: readonly ExportedKey[];
-  readonly stored: ReadonlyMap<string, KvEntry>;
-}
-
-async function planImport(file: File, folder: string): Promise<ImportPlan> {
+async function planImport(file: File, folder: string): Promise<Plan> {
   const keys = parseExport(await file.text());
   const outside = keys.find(({ Key }) => !Key.startsWith(folder));
   if (outside !== undefined) {
     throw new Error(`${outside.Key} is outside ${folder}. Import this file from a parent folder.`);
   }
 
-  const stored = await readEntries(keys.map(({ Key }) => Key));
-  const changed = keys.filter(({ Key, Value, exactFlags }) => {
-    const old = stored.get(Key);
-    return old?.exactFlags !== exactFlags || old.Value.join() !== Value.join();
-  });
-  return { changed, stored };
+  return await client.peek().planner.planWrite(keys, { force: true });
 }
 
 /** Writes the keys that have not changed since the preview, and offers to undo that. */
-async function runImport({ changed, stored }: ImportPlan): Promise<void> {
+async function runImport(plan: Plan): Promise<void> {
   const api = client.peek();
-  const planned = changed.map((one) => ({
-    ...one,
-    ModifyIndex: stored.get(one.Key)?.ModifyIndex ?? 0,
-  }));
-  const written: KeyRecord[] = [];
+  const result = await api.planner.apply(plan);
+  const { done } = result;
+  if (done.length > 0) sayChanged(`Imported ${countOf(done.length, "key")}`, undoOf(api, done));
+  reloadQueries();
 
-  const undo = async (): Promise<void> => {
-    const replaced = written.flatMap(({ Key, ModifyIndex }) => {
-      const old = stored.get(Key);
-      return old ? [{ Key, ModifyIndex, Value: old.Value, exactFlags: old.exactFlags }] : [];
-    });
-    const restored = await putKeys(api, replaced);
-    const deleted = await deleteKeys(
-      api,
-      written.filter(({ Key }) => !stored.has(Key)),
-    );
-    const keptCount = written.length - restored.length - deleted.length;
-    if (keptCount > 0) throw new Error(`${countOf(keptCount, "key")} changed after the import`);
-  };
-
-  try {
-    await putKeys(api, planned, written);
-  } catch (cause) {
-    const progress = `${written.length} of ${countOf(planned.length, "key")}`;
-    throw new Error(`Stopped after ${progress}: ${(cause as Error).message}`, { cause });
-  } finally {
-    if (written.length > 0) sayChanged(`Imported ${countOf(written.length, "key")}`, undo);
-    reloadQueries();
-  }
-
-  if (written.length < changed.length) {
-    throw new Error(
-      `Skipped ${countOf(changed.length - written.length, "key")} that changed after the preview or that your token can't write.`,
-    );
-  }
+  const problem = problemOf(result);
+  if (problem === undefined) return;
+  throw new Error(
+    `Imported only ${done.length} of ${countOf(plan.steps.length, "key")}: ${problem}`,
+  );
 }
 
 export function ImportDialog({ folder, close }: Readonly<{ folder: string; close: () => void }>) {
   const [{ plan, problem, isBusy }, setState] = useState<{
-    plan?: ImportPlan;
+    plan?: Plan;
     problem?: string;
     isBusy?: boolean;
   }>({});
-  const changed = plan?.changed ?? [];
-  const obstacle = useWriteObstacle(changed.map(({ Key }) => ["key", Key]));
+  const changed = plan?.steps ?? [];
+  const obstacle = useWriteObstacle(changed.map(({ name }) => ["key", name]));
   const fail = ({ message }: Error): void => setState({ problem: message });
 
   const choose = (file: File | undefined): void => {
@@ -130,24 +94,26 @@ export function ImportDialog({ folder, close }: Readonly<{ folder: string; close
       />
       {changed.length > 0 && (
         <div class="diff-list">
-          {changed.slice(0, SHOWN_MAX).map(({ Key, Value }) => (
-            <details key={Key} open={changed.length <= OPEN_MAX}>
+          {changed.slice(0, SHOWN_MAX).map(({ name, current, restored }) => (
+            <details key={name} open={changed.length <= OPEN_MAX}>
               <summary>
-                {plan?.stored.has(Key) ? "Change" : "Create"} <b>{Key}</b>
+                {current ? "Change" : "Create"} <b>{name}</b>
               </summary>
-              <ValueDiff name={Key} before={plan?.stored.get(Key)?.Value} after={Value} />
+              <ValueDiff name={name} before={current} after={restored} />
             </details>
           ))}
         </div>
       )}
       {changed.length > SHOWN_MAX && <p>And {countOf(changed.length - SHOWN_MAX, "more key")}.</p>}
-      {plan?.changed.length === 0 && <p role="status">All keys already have these values.</p>}
+      {plan?.steps.length === 0 && plan.warnings.length === 0 && (
+        <p role="status">All keys already have these values.</p>
+      )}
       {problem && (
         <p role="alert" class="field-error">
           {problem}
         </p>
       )}
-      <Findings texts={[obstacle]} />
+      <Findings texts={[...(plan?.warnings ?? []), obstacle]} />
       <p class="actions">
         <button
           type="button"

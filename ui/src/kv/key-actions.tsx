@@ -13,7 +13,7 @@ import { shownTarget } from "../components/first-step.tsx";
 import { Menu } from "../components/menu.tsx";
 import { copy, say, sayChanged } from "../components/messages.tsx";
 import { CopyFolder, DeleteFolder } from "./folder-dialogs.tsx";
-import { createKeys, deleteKey } from "./kv-changes.ts";
+import { deleteKey, undoOf } from "./kv-changes.ts";
 import { textOf } from "../values/value-text.ts";
 import { folderOf } from "../api/read-entries.ts";
 
@@ -123,7 +123,7 @@ function DeleteKey({ entry, close }: Readonly<{ entry: KvEntry; close: () => voi
     const api = client.peek();
     try {
       if (!(await deleteKey(api, entry))) throw new Error("someone else changed this key");
-      sayChanged(`Deleted ${entry.Key}`, () => createKeys(api, [entry]));
+      sayChanged(`Deleted ${entry.Key}`, undoOf(api, [{ before: entry, after: undefined }]));
     } catch (failure) {
       say(`Not deleted: ${(failure as Error).message}`, { isError: true });
     }

@@ -15,11 +15,12 @@ import { Menu } from "../components/menu.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Failure, Loading } from "../components/states.tsx";
+import { momentOf } from "../components/time.ts";
 import { LazyTextEditor } from "../editor/text-view.tsx";
 import { FolderReaders } from "./folder-readers.tsx";
 import { KeyActions } from "./key-actions.tsx";
 import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.tsx";
-import { createKeys, deleteKey, deleteKeys, restoreValue, saveKey } from "./kv-changes.ts";
+import { problemOf, saveKey, undoOf } from "./kv-changes.ts";
 import { formatOf } from "../editor/kv-value.ts";
 import { textOf } from "../values/value-text.ts";
 import { folderOf } from "../api/read-entries.ts";
@@ -59,9 +60,11 @@ function NoKey({ dc, name }: KeyProps) {
   const restore = async (entry: KvEntry): Promise<void> => {
     const api = client.peek();
     try {
-      const created = await createKeys(api, [entry]);
-      if (created.length === 0) say(`${name} has been recreated`, { isError: true });
-      else sayChanged(`Restored ${name}`, () => deleteKeys(api, created));
+      const plan = await api.planner.planWrite([entry]);
+      const result = await api.planner.apply(plan);
+      const problem = problemOf(result) ?? plan.warnings[0];
+      if (problem !== undefined) throw new Error(problem);
+      sayChanged(`Restored ${name}`, undoOf(api, result.done));
     } catch (failure) {
       say(`Not restored: ${(failure as Error).message}`, { isError: true });
     }
@@ -126,9 +129,10 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
     if (!(await saveKey(api, name, written, current))) return false;
     const saved = await api.kv.get(name);
     setDraft(id, saved && { text: written, base: saved });
-    if (current !== undefined) {
-      sayChanged(`Saved ${name}`, () => restoreValue(api, current, written));
-    } else if (saved !== undefined) sayChanged(`Created ${name}`, () => deleteKey(api, saved));
+    // Another client may have written the key since, and Undo must not revert that.
+    const isOwn = saved?.text() === written;
+    const undo = isOwn ? undoOf(api, [{ before: current, after: saved }]) : undefined;
+    sayChanged(`${current === undefined ? "Created" : "Saved"} ${name}`, undo);
     return true;
   };
 
@@ -225,7 +229,7 @@ interface FactsProps {
 }
 
 function Facts({ entry, format, changedAt }: FactsProps) {
-  const { Value: bytes, ModifyIndex, exactFlags, Session } = entry;
+  const { Value: bytes, ModifyIndex, exactFlags, ExpiresAt, Session } = entry;
   return (
     <>
       <span class={format === "invalid JSON" ? "warning" : ""}>
@@ -233,6 +237,7 @@ function Facts({ entry, format, changedAt }: FactsProps) {
       </span>
       , {countOf(bytes.length, "byte")}, version {ModifyIndex}
       {changedAt !== undefined && `, changed ${agoText(changedAt)}`}
+      {ExpiresAt !== undefined && `, expires at ${momentOf(ExpiresAt)}`}
       {exactFlags !== 0n && `, flags ${exactFlags}`}.
       {Session !== undefined && <LockHolder session={Session} />}
     </>

@@ -1,7 +1,7 @@
 /** An agent in virtual time, with files on its disk, for the tests of `kv sync` and `kv export`. */
 import { dirname } from "node:path/posix";
 import { startTestAgent } from "../../../agent/testkit.ts";
-import { connectHistory } from "../../../embed/connect-history.ts";
+import { connectPlanner } from "../../../embed/connect-planner.ts";
 import { simPlatform } from "../../../platform/sim/index.ts";
 import type { CliHost } from "../../base/command.ts";
 import { COMMANDS } from "../../registry.ts";
@@ -14,8 +14,8 @@ await Promise.all(
 );
 await import("./export-files.ts");
 const refuse = () => Promise.resolve(new Response("", { status: 403 }));
-const history = connectHistory(refuse, simPlatform({ seed: "load" }).clock);
-await history.planUndo(1).catch(() => {});
+const planner = connectPlanner(refuse, simPlatform({ seed: "load" }).clock);
+await planner.planUndo(1).catch(() => {});
 
 /** Contents by the name of their key or file, with one character for each byte. */
 export type Contents = Readonly<Record<string, string>>;

@@ -2,10 +2,10 @@
  * The parts of an undo that only policies, roles and binding rules need. Their IDs identify them,
  * because their names can change.
  */
-import type { StateChange } from "./endpoints.ts";
-import { UndoError, unlessMissing } from "./errors.ts";
-import type { CallOptions } from "./request.ts";
-import type { Transport } from "./transport.ts";
+import type { StateChange } from "../endpoints.ts";
+import { UndoError, unlessMissing } from "../errors.ts";
+import type { CallOptions } from "../request.ts";
+import type { Transport } from "../transport.ts";
 
 type Call = Omit<CallOptions, "consistency"> & { readonly dc?: string };
 type Links = readonly Readonly<{ ID: string; Name: string }>[] | null;

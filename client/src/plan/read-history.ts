@@ -1,0 +1,88 @@
+/**
+ * Reads the history for an undo.
+ *
+ * A record whose `ModifyIndex` is that of the request has not changed since, and check-and-set
+ * keeps it so. A deleted record has no index: only the history shows that it was created and
+ * deleted again, so that is read before each write.
+ */
+import type { HistoryPage, StateChange } from "../endpoints.ts";
+import { UndoError } from "../errors.ts";
+import { readHistoryPages } from "../resources/history-pages.ts";
+import type { Transport } from "../transport.ts";
+import { READ, type PlanStep, type UndoPlan, type Write } from "./plan.ts";
+
+export const ALL_ROWS = { ...READ, values: true, limit: 1000 } as const;
+export const NO_HISTORY = "the leader runs Consul, which has no history";
+
+/** Returns undefined if the page has all changes of these kinds and indexes. */
+export function describeGap(
+  { Server, Gaps }: HistoryPage,
+  kinds: readonly string[],
+  { from, to }: Readonly<{ from: number; to: number }>,
+): string | undefined {
+  if (Server === "") return NO_HISTORY;
+  for (const { FromIndex, ToIndex, Kinds, Reason } of Gaps ?? []) {
+    if (ToIndex < from || FromIndex > to) continue;
+    if (Kinds?.length && !Kinds.some((kind) => kinds.includes(kind))) continue;
+    return `the history of ${Server} has a gap from index ${FromIndex} to ${ToIndex} (${Reason})`;
+  }
+  return undefined;
+}
+
+/**
+ * Returns a function that reads the changes since its last call, at first since the request. Each
+ * call returns those of `steps` whose records have changed, an ignored gap, and the changes of ACL
+ * objects.
+ */
+export function laterChangesReader(
+  transport: Transport,
+  steps: readonly Write[],
+  { index, call, ignoreGaps }: Pick<UndoPlan, "index" | "call" | "ignoreGaps">,
+) {
+  const unproven = steps.filter(({ modifyIndex }) => modifyIndex !== index);
+  const byId = new Map(unproven.map((step) => [idOf(step), step]));
+  const kinds = [...new Set(unproven.map(({ kind }) => kind))];
+  let prefix = unproven[0]?.name ?? "";
+  for (const step of unproven) {
+    if (step.kind !== "key") prefix = "";
+    while (!step.name.startsWith(prefix)) prefix = prefix.replace(/[^/]*\/?$/, "");
+  }
+  // Only the history shows whether a gateway or a route, which exists, has a later value.
+  const isGapHarmless = ignoreGaps && unproven.every(({ current }) => current === undefined);
+  let after = index;
+
+  return async () => {
+    const [changed, aclRows] = [new Set<Write>(), [] as StateChange[]];
+    let gap: string | undefined;
+    const query = { ...call, ...ALL_ROWS, after, prefix, kind: kinds.join() };
+    for await (const page of kinds.length > 0 ? readHistoryPages(transport, query) : []) {
+      gap ??= describeGap(page, kinds, { from: query.after + 1, to: Infinity });
+      if (gap !== undefined && !isGapHarmless) throw new UndoError("gap", gap);
+      for (const row of page.Changes ?? []) {
+        const step = byId.get(idOf({ kind: row.Kind, name: row.Name, id: row.ID ?? "" }));
+        if (step !== undefined) changed.add(step);
+        if (row.Kind === "acl") aclRows.push(row);
+        after = Math.max(after, row.Index);
+      }
+    }
+    return { changed, gap, aclRows };
+  };
+}
+
+/** Returns a function that returns the steps of the next write whose records have changed. */
+export function followLaterChanges(transport: Transport, plan: UndoPlan) {
+  const read = laterChangesReader(transport, plan.writes.flat(), plan);
+  const changed = new Set<Write>();
+  return async (steps: readonly Write[]): Promise<Write[]> => {
+    for (const step of (await read()).changed) changed.add(step);
+    return steps.filter((step) => changed.has(step));
+  };
+}
+
+/** Only the names of keys are case-sensitive. */
+const idOf = ({ kind, name, id }: Pick<PlanStep, "name" | "id"> & { kind: string }): string =>
+  `${kind} ${kind === "key" ? name : (id || name).toLowerCase()}`;
+
+export const previousOf = ({ Previous }: StateChange): Uint8Array | undefined =>
+  Previous ? Uint8Array.from(atob(Previous.Value ?? ""), (unit) => unit.charCodeAt(0)) : undefined;
+export const textOf = (row: StateChange): string => new TextDecoder().decode(previousOf(row));

@@ -1,0 +1,162 @@
+/** Undo, restore, copy and move do the whole job, or exit with 1 and name the rest. */
+import { expect, test } from "vitest";
+import { startPlanLab } from "./testkit.ts";
+
+const TERMINAL = { terminalSize: () => ({ columns: 80, rows: 24 }) };
+const BACKUP = "dc1-20261222T100000Z-40-aaaaaaaa.snap";
+const ALL_BUT_SECRET =
+  'key_prefix "" { policy = "write" } key_prefix "old/secret/" { policy = "deny" }';
+const failure = (pattern: RegExp) => ({
+  exitCode: 1,
+  output: expect.stringMatching(pattern) as string,
+});
+
+test("kv restore -recurse restores what it can, and names the keys that only a backup has", async () => {
+  await using lab = await startPlanLab();
+  for (const key of ["vault/core/keyring", "app/a"]) await lab.put(key, 1);
+  await lab.call("DELETE", "kv/?recurse");
+
+  const missing = /Left out:\n {2}the request also deleted 1 key under vault\/.*\n.*backup restore/;
+  for (const _ of ["first", "again"]) {
+    expect(await lab.run("kv restore -recurse -yes ")).toEqual(failure(missing));
+    expect(await lab.read()).toEqual({ "app/a": "1" });
+  }
+});
+
+test("an undo that the ACLs have filtered exits with 1", async () => {
+  await using lab = await startPlanLab();
+  const token = await lab.createToken(ALL_BUT_SECRET);
+  for (const key of ["old/a", "old/secret/b"]) await lab.put(key, 1);
+  await lab.call("DELETE", "kv/old/?recurse");
+
+  const line = `undo -yes ${await lab.lastIndex()}`;
+  expect(await lab.run(line, { token })).toEqual(failure(/1 key that the token can't read/));
+  expect((await lab.run(line)).exitCode).toBe(0);
+  expect(await lab.read()).toEqual({ "old/a": "1", "old/secret/b": "1" });
+});
+
+test("kv restore -recurse takes the latest deletion that has not been reverted", async () => {
+  await using lab = await startPlanLab();
+  for (const key of ["shop/old/promo", "shop/c", "shop/d"]) await lab.put(key, 1);
+  await lab.call("DELETE", "kv/shop/old/?recurse");
+  await lab.call("PUT", "txn", [{ KV: { Verb: "delete", Key: "shop/c" } }]);
+  await lab.call("DELETE", "kv/shop/d");
+  await lab.put("shop/d", 1);
+
+  expect((await lab.run("kv restore -recurse -yes shop/")).exitCode).toBe(0);
+  expect(await lab.read()).toEqual({ "shop/c": "1", "shop/d": "1" });
+});
+
+test.each(["8s", "2h"])("a key with a TTL of %s keeps its expiry time everywhere", async (ttl) => {
+  await using lab = await startPlanLab();
+  await lab.put(`a/grant?ttl=${ttl}&flags=7`, 1);
+  const grant = (await lab.read())["a/grant"];
+  expect(grant).toMatch(/^1 flags 7 until \d+$/);
+
+  await lab.run(`snapshot save /repo/${BACKUP}`);
+  await lab.run("kv cp a/grant b/grant");
+  await lab.run("kv mv -recurse a/ c/");
+  await lab.call("DELETE", "kv/b/?recurse");
+  await lab.run("kv restore -recurse -yes b/");
+  await lab.run(`backup restore -from=/repo -key=a/ ${BACKUP}`);
+  expect(await lab.read()).toEqual({ "a/grant": grant, "b/grant": grant, "c/grant": grant });
+
+  const exported = (await lab.run("kv export a/")).output.replaceAll(/\s/g, "");
+  await lab.run(`kv import -prefix=d ${exported}`);
+  expect((await lab.read())["d/a/grant"]).toBe(grant);
+  await lab.platform.clock.run(9000);
+  expect(Object.keys(await lab.read())).toHaveLength(ttl === "8s" ? 0 : 4);
+});
+
+test("kv restore gives a version its expiry time", async () => {
+  await using lab = await startPlanLab();
+  await lab.put("grant?ttl=2h", 1);
+  const before = await lab.read();
+  await lab.put("grant", 2);
+
+  expect((await lab.run("kv restore grant")).exitCode).toBe(0);
+  expect([await lab.read(), before["grant"]]).toEqual([before, expect.stringContaining("until")]);
+});
+
+test("backup restore -key keeps newer values without -force, and stays in its folder", async () => {
+  await using lab = await startPlanLab();
+  for (const key of ["t/lost", "t/price", "t/same", "t2/a", "tenants"]) await lab.put(key, 1);
+  await lab.run(`snapshot save /repo/${BACKUP}`);
+  for (const key of ["t/lost", "t2/a", "tenants"]) await lab.call("DELETE", `kv/${key}`);
+  await lab.put("t/price", 2);
+  const line = (flags: string) => `backup restore -from=/repo ${flags} ${BACKUP}`;
+
+  expect(await lab.run(line("-key=t"), TERMINAL)).toEqual(
+    failure(/^Restore key t\/lost\n {2}\+ 1\n[^]*Type "yes"[^]*Nothing was changed/),
+  );
+  expect(await lab.read()).toEqual({ "t/price": "2", "t/same": "1" });
+  expect(await lab.run(line("-key=t"))).toEqual(
+    failure(/Restored 1 key, .*\n {2}key t\/price exists with other content\nPass -force/),
+  );
+  expect(await lab.read()).toEqual({ "t/lost": "1", "t/price": "2", "t/same": "1" });
+  expect((await lab.run(line("-key=t -force"))).exitCode).toBe(0);
+  expect(await lab.read()).toEqual({ "t/lost": "1", "t/price": "1", "t/same": "1" });
+});
+
+test.each(["mv", "cp"])("kv %s refuses a folder that the ACLs have filtered", async (verb) => {
+  await using lab = await startPlanLab();
+  const token = await lab.createToken(ALL_BUT_SECRET);
+  for (const key of ["old/a", "old/secret/b"]) await lab.put(key, 1);
+  const line = `kv ${verb} -recurse old/ new/`;
+
+  expect(await lab.run(line, { token })).toEqual(failure(/can't read all keys under old\//));
+  const Policies = [{ Name: "anonymous" }];
+  await lab.call("PUT", "acl/policy", { Name: "anonymous", Rules: ALL_BUT_SECRET });
+  await lab.call("PUT", "acl/token/00000000-0000-0000-0000-000000000002", { Policies });
+  expect(await lab.run(line, { token: "" })).toEqual(failure(/without a token/));
+  expect(await lab.read()).toEqual({ "old/a": "1", "old/secret/b": "1" });
+});
+
+test("kv mv checks the permissions of its last transaction before the first one", async () => {
+  await using lab = await startPlanLab();
+  const token = await lab.createToken(
+    'key_prefix "" { policy = "write" } key "old/99" { policy = "read" }',
+  );
+  const sets = Array.from({ length: 100 }, (_, at) => ({ KV: { Verb: "set", Key: `old/${at}` } }));
+  await lab.call("PUT", "txn", sets);
+  const before = await lab.read();
+
+  expect(await lab.run("kv mv -recurse old/ new/", { token })).toEqual(failure(/old\/99/));
+  expect(await lab.read()).toEqual(before);
+});
+
+test("kv mv moves a value that is too large for a transaction, and mentions the purge", async () => {
+  await using lab = await startPlanLab();
+  await lab.call("PUT", "kv/a", "x".repeat(500_000));
+  const { a } = await lab.read();
+
+  expect((await lab.run("kv mv a b")).output).toMatch(/^Success! Moved 1 key[^]*history purge/);
+  expect(await lab.read()).toEqual({ b: a });
+});
+
+test("kv restore does not revert its own restore without -index", async () => {
+  await using lab = await startPlanLab();
+  for (const value of [1, 2, 3]) await lab.put("release", value);
+  const broken = await lab.lastIndex();
+
+  expect((await lab.run("kv restore release")).exitCode).toBe(0);
+  expect(await lab.run("kv restore release")).toEqual(failure(/already returned .* -index/));
+  expect(await lab.read()).toEqual({ release: "2" });
+  expect((await lab.run(`kv restore -index=${broken} release`)).exitCode).toBe(0);
+  expect(await lab.read()).toEqual({ release: "3" });
+});
+
+test.each(["undo INDEX", "kv restore -recurse db/"])(
+  "%s prints values only to a terminal, or with -values",
+  async (command) => {
+    await using lab = await startPlanLab();
+    await lab.put("db/password", 271_828);
+    await lab.call("DELETE", "kv/db/?recurse");
+    const line = command.replace("INDEX", String(await lab.lastIndex()));
+
+    const { output } = await lab.run(line);
+    expect([output.includes("db/password"), output.includes("271828")]).toEqual([true, false]);
+    expect((await lab.run(line, TERMINAL)).output).toContain("+ 271828");
+    expect((await lab.run(line.replace(/ \S+$/, " -values$&"))).output).toContain("+ 271828");
+  },
+);

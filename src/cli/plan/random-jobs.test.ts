@@ -31,7 +31,10 @@ const scenario = fc.record({
   isLarge: fc.constantFrom(false, false, true),
   isLimited: fc.constantFrom(false, false, true),
   /** Happen at the HTTP requests of the job, in their order. */
-  events: fc.oneof(fc.array(event, { maxLength: 14, size: "max" }), fc.array(event, { maxLength: 3 })),
+  events: fc.oneof(
+    fc.array(event, { maxLength: 14, size: "max" }),
+    fc.array(event, { maxLength: 3 }),
+  ),
 });
 type Scenario = typeof scenario extends fc.Arbitrary<infer T> ? T : never;
 

@@ -21,7 +21,7 @@ export function FolderReaders({
   folder,
   rollouts,
   omittedCount,
-  isUnknown,
+  hidden,
   error,
 }: ReturnType<typeof useRollouts> & { readonly folder: string }) {
   const usage = useUsage(
@@ -29,7 +29,7 @@ export function FolderReaders({
   );
   const watches = (usage?.report?.Uses ?? []).filter(({ IsWatching }) => IsWatching);
   const names = [...new Set(watches.map(watcherOf))];
-  if (names.length + rollouts.length === 0 && !isUnknown && error === undefined) return null;
+  if (names.length + rollouts.length === 0 && hidden === "no" && error === undefined) return null;
 
   // The servers record keys by their first two segments, so a watch may be on a sibling folder.
   const group = /^[^/]*\/[^/]*\/(?=.)/.exec(folder)?.[0];
@@ -42,7 +42,10 @@ export function FolderReaders({
           rollout={rollout}
         />
       ))}
-      {isUnknown && (
+      {hidden === "yes" && (
+        <div class="detail">A service that your token can't see reads its settings from here.</div>
+      )}
+      {hidden === "unknown" && (
         <div class="detail">
           Your token can't see whether a service reads its settings from here.
         </div>

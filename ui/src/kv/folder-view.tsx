@@ -99,7 +99,7 @@ function Folder({ dc, folder, names, index, exists, isPartial }: ListedProps) {
           <FolderReaders
             folder={folder}
             {...readers}
-            isUnknown={readers.isUnknown && names.length > 0}
+            hidden={names.length > 0 ? readers.hidden : "no"}
           />
           <PartialNote isPartial={isPartial && names.length > 0} />
           {names.length === 0 ? (

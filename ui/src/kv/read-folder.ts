@@ -89,7 +89,7 @@ const SERVICES_MAX = 10;
 
 /**
  * Returns the rollouts of the visible services that take settings from a folder or a parent.
- * `isUnknown` means that the token sees none, but may not see all instances.
+ * `hidden` says whether services that the token cannot see do so too.
  */
 export function useRollouts(folder: string, index: string) {
   const found = useLive(folder, async (options) => {
@@ -108,12 +108,22 @@ export function useRollouts(folder: string, index: string) {
     return { rollouts, sizeBytes: sizeOf(entries) };
   });
   const omittedCount = Math.max(0, services.length - SERVICES_MAX);
-  // The list of services doesn't say whether it is filtered.
+  const reported = useLive(`hidden ${folder}`, async (options) => {
+    const request = { ...withoutIndex(options), prefix: folder };
+    // Consul and earlier releases lack this endpoint.
+    const answer = await (folder === ""
+      ? undefined
+      : client
+          .peek()
+          .call("GET /v1/internal/hidden-readers", request)
+          .catch(() => undefined));
+    return { value: answer?.value.Hidden ?? "unknown", index: "", text: "", isPartial: false };
+  });
   const seesAll = [useAllowed("service", "", "read"), useAllowed("node", "", "read")].every(
     Boolean,
   );
-  const isUnknown = !seesAll && folder !== "" && found.value?.length === 0;
-  return { rollouts: value?.rollouts ?? [], omittedCount, isUnknown, error: error ?? found.error };
+  const hidden = seesAll || folder === "" ? "no" : (reported.value ?? "no");
+  return { rollouts: value?.rollouts ?? [], omittedCount, hidden, error: error ?? found.error };
 }
 
 async function readRollouts(

@@ -943,6 +943,28 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: HistoryPurge;
   };
+  /** Erase the past values of a key or prefix on all servers in the datacenter. */
+  "PUT /v1/history/purge": {
+    readonly query: DcQuery & {
+      /** The key whose past values are erased. Required. */
+      readonly key?: string;
+      /** Treats `key` as a prefix, which can be empty. */
+      readonly recurse?: boolean;
+    };
+    readonly body: undefined;
+    readonly answer: PurgeStatus;
+  };
+  /** Read the progress of the latest purge of a key or prefix. */
+  "GET /v1/history/purge": {
+    readonly query: DcQuery & {
+      /** The key whose past values are erased. Required. */
+      readonly key?: string;
+      /** Treats `key` as a prefix, which can be empty. */
+      readonly recurse?: boolean;
+    };
+    readonly body: undefined;
+    readonly answer: PurgeStatus;
+  };
   /** List who has looked up a service. */
   "GET /v1/usage/service/:name": {
     readonly query: DcQuery & {
@@ -5368,6 +5390,19 @@ export interface ProxyConfigEntry {
   readonly ModifyIndex: number;
 }
 
+export interface PurgeStatus {
+  /** The Raft index of the purge. It erases the values that were replaced before it. */
+  readonly Index: number;
+  /** The servers. The purge is complete once all of them have the status `purged`. */
+  readonly Servers: readonly ServerPurge[] | null;
+  /** The number of matching keys that exist. A purge doesn't erase current values. */
+  readonly CurrentKeyCount: number;
+  /** The names of servers that recently left the cluster or were removed from it. They only purge if they join again. */
+  readonly FormerServers: readonly string[] | null;
+  /** The other known datacenters. Each one that has a replicated copy of the keys needs its own purge. */
+  readonly OtherDatacenters: readonly string[] | null;
+}
+
 export interface QueryDNSOptions {
   /** How long resolvers can cache the query's DNS responses, such as `10s`. Default: the service's `dns_config.service_ttl`. */
   readonly TTL: string;
@@ -5648,6 +5683,17 @@ export interface ServerHealth {
   readonly Condition?: string;
   /** An explanation of what caused the `Condition`. */
   readonly Reason?: string;
+}
+
+export interface ServerPurge {
+  /** The server's node name, or its ID if the name is unknown. */
+  readonly Name: string;
+  /** `purged` if the server has erased the values, `purging` if it's still working, or `failed` if it's unreachable or has reported an error. A server that has failed keeps trying. */
+  readonly Status: string;
+  /** Why the server has failed. Empty otherwise. */
+  readonly Error: string;
+  /** The paths and URLs of this server's backups that may still have the values. Listed once the server has purged. */
+  readonly Copies: readonly string[] | null;
 }
 
 export interface ServerReport {

@@ -249,8 +249,8 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     load: async () => (await import("./history/history.ts")).history,
   },
   "history purge": {
-    synopsis: "Deletes the history on all servers",
-    load: async () => (await import("./history/history.ts")).historyPurge,
+    synopsis: "Deletes a key's past values, or the history, on all servers",
+    load: async () => (await import("./history/purge.ts")).historyPurge,
   },
   info: {
     synopsis: "Prints the agent's runtime statistics",

@@ -56,6 +56,7 @@ export * from "./mesh/service-config.ts";
 export * from "./mesh/transparent-proxy.ts";
 export * from "./catalog/service-ports.ts";
 export * from "./mesh/sidecar.ts";
+export * from "./reports/purge-status.ts";
 export * from "./reports/state-change.ts";
 export * from "./system-metadata.ts";
 export * from "./mesh/virtual-ip.ts";

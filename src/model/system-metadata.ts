@@ -8,6 +8,8 @@ export const SYSTEM_METADATA = {
   gatewayVirtualIps: "virtual-ips-term-gateway",
   /** A secret that the servers of this datacenter accept as a management token. */
   managementToken: "server-management-token",
+  /** The start of the keys that record purges of past values. Only Rollcall reads them. */
+  purgePrefix: "history-purge-",
 } as const;
 
 export const SystemMetadataEntry = struct("SystemMetadataEntry", {

@@ -155,6 +155,11 @@ export interface Raft<Result> extends AsyncDisposable {
   transferLeadership(to?: ServerId): Promise<void>;
   snapshot(): Promise<StoredSnapshot>;
   /**
+   * Removes the entries up to an applied index from this server's disk, with the snapshots before
+   * it and the files that repairs have set aside. After an error, repeat the call.
+   */
+  eraseThrough(index: Index): Promise<void>;
+  /**
    * Replaces the state of the whole cluster; leader only. Resolves once a majority has stored the
    * new state. Pending writes are rejected with "restored".
    *
@@ -222,6 +227,12 @@ export interface SnapshotStore {
   readonly all: readonly StoredSnapshot[];
   create(meta: SnapshotMeta): Promise<SnapshotSink>;
   remove(snapshot: StoredSnapshot): Promise<void>;
+  /**
+   * Deletes the snapshots before an index, and the remains of incomplete and deleted ones.
+   *
+   * @throws {RollcallError} `disk/failed` if any of their files is left
+   */
+  removeBefore(index: Index): Promise<void>;
   /** Removes a snapshot from the store, but keeps its files for an operator if it can. */
   setAside(snapshot: StoredSnapshot): Promise<void>;
   /**

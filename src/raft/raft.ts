@@ -56,6 +56,7 @@ import {
 } from "./snapshots/snapshot-stream.ts";
 import { ConditionTracker } from "./condition-tracker.ts";
 import type { Condition } from "./condition.ts";
+import { eraseLog, type EraseParts } from "./erase-log.ts";
 import { EventLog } from "./event-log.ts";
 import type { DamageMark } from "./repair/damage-mark.ts";
 import { Repair } from "./repair/repair.ts";
@@ -378,6 +379,21 @@ class RaftServer<Result> implements Raft<Result> {
   snapshot(): Promise<StoredSnapshot> {
     if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
     return this.#snapshotter.take();
+  }
+
+  eraseThrough(index: Index): Promise<void> {
+    const parts: EraseParts = {
+      log: this.#core.state.log,
+      snapshotter: this.#snapshotter,
+      applier: this.#applier,
+      requireIntact: () => {
+        if (this.#stopped !== undefined) throw this.#stopped;
+        const { damage } = this.#repair;
+        if (damage !== undefined) throw new Error(`the server is damaged: ${damage}`);
+      },
+      forgetThrough: (through) => this.#step({ kind: "erase", through }),
+    };
+    return eraseLog(this.#options, parts, index);
   }
 
   async restore(

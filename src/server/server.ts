@@ -225,6 +225,7 @@ async function start(setup: ServerSetup): Promise<Server> {
 
   const hasRaft = consensus instanceof RaftConsensus;
   if (hasRaft) await startRaft(setup, consensus, raft.history);
+  scope.use(raft.purger).start();
   await parts.usage.start();
   await port.listen();
 

@@ -1,7 +1,7 @@
 /**
  * The changes of a datacenter, with their times and authors (`/v1/history`). Consul has no history.
  */
-import type { HistoryPage, HistoryPurge } from "../endpoints.ts";
+import type { HistoryPage, HistoryPurge, PurgeStatus } from "../endpoints.ts";
 import { UndoError } from "../errors.ts";
 import type { UndoOptions } from "../plan/plan-undo.ts";
 import type { UndoPlan } from "../plan/plan.ts";
@@ -11,6 +11,7 @@ import { readHistoryPages } from "./history-pages.ts";
 import { Planner } from "./planner.ts";
 
 type ListOptions = Options<"GET /v1/history">;
+type PurgeOptions = Omit<Options<"PUT /v1/history/purge">, "key">;
 
 /**
  * The recent changes of a datacenter, with their times and authors. A token sees the changes of the
@@ -46,6 +47,20 @@ export class History {
    */
   async purge(options: Options<"DELETE /v1/history"> = {}): Promise<HistoryPurge> {
     return (await this.#transport.call("DELETE /v1/history", options)).value;
+  }
+
+  /**
+   * Erases the past values of a key, or with `recurse` of a prefix, from the history, the log and
+   * the snapshots of all servers. The purge is complete once each of the result's `Servers` has the
+   * status `purged`. Needs `acl:write`.
+   */
+  async purgeKey(key: string, options: PurgeOptions = {}): Promise<PurgeStatus> {
+    return (await this.#transport.call("PUT /v1/history/purge", { ...options, key })).value;
+  }
+
+  /** Returns the progress of the latest {@link purgeKey} with the same `key` and `recurse`. */
+  async purgeStatus(key: string, options: PurgeOptions = {}): Promise<PurgeStatus> {
+    return (await this.#transport.call("GET /v1/history/purge", { ...options, key })).value;
   }
 
   /** Returns the writes that revert a request, as {@link Planner.planUndo} does. */

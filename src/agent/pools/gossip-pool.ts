@@ -264,11 +264,11 @@ export function poolTags(config: RuntimeConfig, nodeId: string, pool: PoolName, 
     // Consul's servers announce this tag whenever they have a CA for RPC.
     UseTLS: config.tls.rpc.caFile !== "" || config.tls.rpc.caPath !== "",
     // As in Consul, fs: federation states, si: service-intentions. en: monitors external nodes. pv:
-    // Raft pre-vote.
+    // Raft pre-vote. hp: purges past values.
     Features: {
       fs: 1,
       si: 1,
-      ...(!config.devMode && { ...(!config.disableExternalChecks && { en: 1 }), pv: 1 }),
+      ...(!config.devMode && { ...(!config.disableExternalChecks && { en: 1 }), pv: 1, hp: 1 }),
     },
   };
   return { ...serverTags(server, pool), ...own, ...(pool === "lan" && quotaTag(config, host)) };

@@ -151,7 +151,7 @@ test("history passes its filters, follows empty pages, and prints the gaps of al
 
 test.each([
   ["history", page({ Server: "" }), "has no history"],
-  ["history purge", page({ Purged: ["s1"], Missing: ["s2"] }), "Not purged: s2."],
+  ["history purge a", { status: 404, body: "" }, "The agent doesn't support purging keys"],
   ["undo 5", page({ Server: "" }), "has no history"],
   ["undo 5x", page({}), "INDEX must be an index"],
   ["kv restore -recurse a/", page({}), "no deletion under a/"],
@@ -166,10 +166,32 @@ test.each([
   ["", "history purge -yes", 0],
 ])("in a terminal, with the answer %j, %s exits with %d", async (stdin, line, exitCode) => {
   const args = [...line.split(" "), "-datacenter=dc2"];
-  const responses = [page({ Purged: ["s1"] })];
+  const responses = [page({ Purged: ["s1"] }), page({})];
   const result = await runScripted({ args, stdin, hasTerminal: true, responses });
-  expect([result.exitCode, result.requests.length]).toEqual([exitCode, 1 - exitCode]);
+  expect([result.exitCode, result.requests.length]).toEqual([exitCode, 2 - 2 * exitCode]);
   expect(result.stdout.includes("datacenter dc2")).toBe(!line.includes("-yes"));
+});
+
+test.each([
+  [[], 0, ""],
+  [["s2"], 1, "Not purged: s2."],
+])("beside older servers, a purge deletes the history: %j", async (Missing, exitCode, error) => {
+  const refusal = { status: 500, body: "Server s2 doesn't support purging keys" };
+  const responses = [page({ Purged: ["s1"], Missing }), refusal];
+  expect(await runScripted({ args: ["history", "purge"], responses })).toMatchObject({
+    exitCode,
+    stdout: `Purged the history on s1\nThe Raft logs still have past values. ${refusal.body}\n`,
+    stderr: expect.stringContaining(error),
+  });
+});
+
+test("a purge waits for a slow server without starting again", async () => {
+  const responses = ["purging", "purging", "purged"].map((Status) =>
+    page({ Servers: [{ Name: "s1", Status }] }),
+  );
+  const { exitCode, requests } = await runScripted({ args: ["history", "purge", "a"], responses });
+  const methods = requests.map(({ request }) => request.slice(0, 3));
+  expect([exitCode, methods]).toEqual([0, ["PUT", "GET", "GET"]]);
 });
 
 test("undo writes only after the confirmation", async () => {

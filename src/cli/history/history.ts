@@ -1,4 +1,4 @@
-/** `rollcall history` and `rollcall history purge`: who changed what, and when. */
+/** `rollcall history`: who changed what, and when. */
 import type { QueryOf } from "../../api/index.ts";
 import { formatTime } from "../../encoding/go/index.ts";
 import {
@@ -18,7 +18,6 @@ import {
   prefixErrors,
   type Command,
 } from "../base/command.ts";
-import { confirmTarget, confirmTargetFlag } from "../api/confirm-target.ts";
 import { flag } from "../base/flags.ts";
 import { readKey } from "../api/kv-api.ts";
 import { formatTable } from "../output/table.ts";
@@ -62,7 +61,7 @@ export const history: Command = {
 Usage: rollcall history [options] [PREFIX]
 
   Shows who changed what, newest first. Pass a PREFIX to show only names that
-  start with it. To delete the history, use "rollcall history purge".
+  start with it. To erase past values, use "rollcall history purge".
 
   You also need node:read to see instances and checks, and acl:read to see
   authors. Using -diff requires write access to the record, except for policies,
@@ -111,36 +110,6 @@ Usage: rollcall history [options] [PREFIX]
     }
     stdout(`\n${[...describeSource(found)].map(printable).join("\n")}\n`);
     return 0;
-  },
-};
-
-export const historyPurge: Command = {
-  name: "history purge",
-  usage: `
-Usage: rollcall history purge [options]
-
-  Deletes the history, including all previous versions of keys, from every
-  server. Use it if someone stored a secret by mistake, for example. Requires
-  acl:write and asks for confirmation in a terminal. The exit code is 1 if any
-  server fails to respond.`,
-  flags: [...clientFlags, ...serverFlags.filter(({ name }) => name !== "stale"), confirmTargetFlag],
-  async run(context) {
-    checkArgumentCount(context.args, 0);
-    using api = await createApiClient(context);
-    await confirmTarget(
-      context,
-      api,
-      "This deletes the entire history, so you won't be able to undo earlier changes",
-    );
-
-    const request = api.call("DELETE /v1/history");
-    const { Purged, Missing } = await prefixErrors("Error purging the history", request);
-    if (Purged?.length) context.stdout(`Purged the history on ${Purged.join(", ")}\n`);
-    if (!Missing?.length) return 0;
-    throw new Failure(
-      `Error! Not purged: ${Missing.join(", ")}. Run the command again once these servers ` +
-        "are reachable.",
-    );
   },
 };
 

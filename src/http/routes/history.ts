@@ -12,6 +12,7 @@ import {
   HISTORY_PAGE_ROWS_MAX,
   HistoryPage,
   HistoryPurge,
+  PurgeStatus,
   type ChangeKind,
 } from "../../model/index.ts";
 import { auditKind } from "../audit.ts";
@@ -25,6 +26,7 @@ import { defineRoute } from "../route.ts";
 const DEFAULT_LIMIT = 100;
 
 const pageBody = jsonBody(HistoryPage);
+const statusBody = jsonBody(PurgeStatus);
 const purgeBody = jsonBody(HistoryPurge);
 
 async function listChanges(request: HttpRequest): Promise<HttpResponse> {
@@ -103,6 +105,19 @@ async function purge(request: HttpRequest): Promise<HttpResponse> {
   return respond(purgeBody(await context.delegate.call("Internal.PurgeHistory", args)));
 }
 
+const purgeKeys =
+  (method: "Internal.PurgeKeys" | "Internal.PurgeStatus") =>
+  async (request: HttpRequest): Promise<HttpResponse> => {
+    const { query, context } = request;
+    const [Key, Recurse] = [query.get("key"), query.has("recurse")];
+    if (!query.has("key") || (Key === "" && !Recurse)) throw badRequest("Missing key name");
+    if (Recurse && !["", "true"].includes(query.get("recurse"))) {
+      throw badRequest("Invalid recurse: omit it to purge a single key");
+    }
+    const args = { Datacenter: query.get("dc"), Token: tokenOf(request), Key, Recurse };
+    return respond(statusBody(await context.delegate.call(method, args)));
+  };
+
 const FILTERS = {
   kind: {
     description: `A comma-separated list of change kinds to return: ${CHANGE_KINDS.join(", ")}. Default: all kinds.`,
@@ -176,5 +191,36 @@ export const historyRoute = defineRoute("/v1/history", "History", {
     query: DC_PARAMETERS,
     responses: { 200: { description: "The servers", schema: HistoryPurge } },
     handle: purge,
+  },
+});
+
+const PURGE_PARAMETERS = {
+  ...DC_PARAMETERS,
+  key: { description: "The key whose past values are erased. Required.", type: "text" },
+  recurse: { description: "Treats `key` as a prefix, which can be empty.", type: "flag" },
+} as const;
+
+export const historyPurgeRoute = defineRoute("/v1/history/purge", "History", {
+  audit: ({ query }) => [{ kind: "history", name: query.get("key") }],
+  PUT: {
+    summary: "Erase the past values of a key or prefix on all servers in the datacenter",
+    description:
+      "Erases the values from the history, the Raft log and the Raft snapshots. The response waits a few seconds for the servers, so check each one's `Status`. Requires `acl:write`. Not available in Consul.",
+    permission: "by-server",
+    query: PURGE_PARAMETERS,
+    responses: { 200: { description: "The progress", schema: PurgeStatus } },
+    handle: purgeKeys("Internal.PurgeKeys"),
+  },
+  GET: {
+    summary: "Read the progress of the latest purge of a key or prefix",
+    description:
+      "Waits a few seconds for servers that are still working. Requires `acl:write`. Not available in Consul.",
+    permission: "by-server",
+    query: PURGE_PARAMETERS,
+    responses: {
+      200: { description: "The progress", schema: PurgeStatus },
+      404: { description: "This key or prefix has no purge" },
+    },
+    handle: purgeKeys("Internal.PurgeStatus"),
   },
 });

@@ -40,7 +40,7 @@ import { statusRoutes } from "./status.ts";
 import { topRoutes } from "./top.ts";
 import { troubleshootRoute } from "./troubleshoot.ts";
 import { txnRoutes } from "./txn.ts";
-import { historyRoute } from "./history.ts";
+import { historyPurgeRoute, historyRoute } from "./history.ts";
 import { uiRoutes } from "./ui.ts";
 import { unsupportedRoutes } from "./unsupported.ts";
 import { watchRoutes } from "./watch.ts";
@@ -68,6 +68,7 @@ const API_ROUTES: readonly Route[] = [
   ...topRoutes,
   ...keyringRoutes,
   historyRoute,
+  historyPurgeRoute,
   ...usageReportRoutes,
   ...uiRoutes,
   hiddenReadersRoute,

@@ -205,6 +205,8 @@ export class RaftCore {
         return onLoaded(core, input.to, input.entries);
       case "snapshotTaken":
         return onSnapshotTaken(core, input.snapshot);
+      case "erase":
+        return core.log.compact(core.log.snapshot, input.through);
       case "restore":
         return onRestore(core, input.call, input.index);
       case "restoreStored":

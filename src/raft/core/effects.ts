@@ -93,6 +93,8 @@ export type Input =
   /** The entries that the effect "load" asked for. The list is empty if they no longer exist. */
   | Readonly<{ kind: "loaded"; to: ServerId; entries: readonly Entry[] }>
   | Readonly<{ kind: "snapshotTaken"; snapshot: SnapshotMeta }>
+  /** Reports that the driver deletes entries that the snapshot covers, even trailing ones. */
+  | Readonly<{ kind: "erase"; through: Index }>
   /**
    * Replaces the state with a backup.
    *

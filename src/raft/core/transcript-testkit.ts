@@ -201,6 +201,7 @@ function describeInput({ pendingRpcs }: TestServer, input: Input): string {
     case "snapshotReceived":
       return "has stored the snapshot";
     case "change":
+    case "erase":
     case "followerRead":
     case "impairment":
     case "propose":

@@ -97,14 +97,30 @@ class FileSnapshotStore implements SnapshotStore {
     const id = idOf(meta, at);
     const directory = `${this.#root}/${id}`;
     this.#inProgress.add(id);
-    await disk.makeDirectory(directory);
-    const file = await disk.open(`${directory}/state.bin`);
-    return this.#sink({ ...meta, id, sizeBytes: 0 }, file);
+    try {
+      await disk.makeDirectory(directory);
+      return this.#sink({ ...meta, id, sizeBytes: 0 }, await disk.open(`${directory}/state.bin`));
+    } catch (error) {
+      this.#inProgress.delete(id);
+      throw error;
+    }
   }
 
   async remove({ id }: StoredSnapshot): Promise<void> {
     this.#snapshots = this.#snapshots.filter((stored) => stored.id !== id);
     await this.#delete(id);
+  }
+
+  async removeBefore(index: number): Promise<void> {
+    const { disk } = this.#options;
+    this.#snapshots = this.#snapshots.filter((stored) => stored.index >= index);
+    for (const { name, kind } of (await disk.list(this.#root)) ?? []) {
+      if (kind !== "directory" || this.#find(name) !== undefined) continue;
+      if (!this.#inProgress.has(name)) await this.#deleteOrThrow(name);
+      else if (Number(name.split("-")[1]) < index) {
+        throw new RollcallError("disk/failed", `snapshot ${name} is still being written`);
+      }
+    }
   }
 
   async setAside({ id }: Pick<StoredSnapshot, "id">): Promise<void> {
@@ -240,8 +256,8 @@ class FileSnapshotStore implements SnapshotStore {
         return stored;
       },
       abort: async () => {
-        await file[Symbol.asyncDispose]();
         this.#inProgress.delete(created.id);
+        await file[Symbol.asyncDispose]();
         await this.#delete(created.id);
       },
     };
@@ -258,18 +274,25 @@ class FileSnapshotStore implements SnapshotStore {
    * again.
    */
   async #delete(id: string): Promise<void> {
-    const { disk, logger } = this.#options;
-    const directory = `${this.#root}/${id}`;
     try {
-      await disk.remove(`${directory}/meta.json`);
-      await disk.remove(`${directory}/state.bin`);
-      for (const { name } of (await disk.list(directory)) ?? []) {
-        if (name.endsWith(".tmp")) await disk.remove(`${directory}/${name}`);
-      }
-      await disk.removeDirectory(directory);
+      await this.#deleteOrThrow(id);
     } catch (error) {
-      logger.warn("failed to delete an old snapshot", { id, error: messageOf(error) });
+      this.#options.logger.warn("failed to delete an old snapshot", {
+        id,
+        error: messageOf(error),
+      });
     }
+  }
+
+  async #deleteOrThrow(id: string): Promise<void> {
+    const { disk } = this.#options;
+    const directory = `${this.#root}/${id}`;
+    await disk.remove(`${directory}/meta.json`);
+    await disk.remove(`${directory}/state.bin`);
+    for (const { name } of (await disk.list(directory)) ?? []) {
+      if (name.endsWith(".tmp")) await disk.remove(`${directory}/${name}`);
+    }
+    await disk.removeDirectory(directory);
   }
 }
 
@@ -375,6 +398,10 @@ class MemorySnapshotStore implements SnapshotStore {
 
   async remove({ id }: StoredSnapshot): Promise<void> {
     if (this.newest?.id === id) this.#snapshot = undefined;
+  }
+
+  async removeBefore(index: number): Promise<void> {
+    if ((this.newest?.index ?? index) < index) this.#snapshot = undefined;
   }
 
   setAside(snapshot: StoredSnapshot): Promise<void> {

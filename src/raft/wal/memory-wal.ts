@@ -73,6 +73,10 @@ class MemoryWal implements Wal {
     this.#entries.trimBefore(this.#firstIndex, 0);
   }
 
+  async closeSegment(index: number): Promise<number> {
+    return index;
+  }
+
   async resetTo(index: number, term: number): Promise<void> {
     this.#requireOpen();
     assert(Number.isSafeInteger(index) && index >= 0, "invalid index");

@@ -220,6 +220,16 @@ export class SegmentChain implements AsyncDisposable {
     }
   }
 
+  /**
+   * Returns the last index of the segment that has `index`, or `index` if that segment is gone.
+   * Returns undefined if new entries are still appended to it.
+   */
+  closedEndOf(index: number): number | undefined {
+    const segment = this.#segmentOf(index);
+    if (segment === undefined) return index;
+    return segment === this.#segments.at(-1) ? undefined : segment.lastIndex;
+  }
+
   /** Returns the files of the segments that contain `index` or later entries. */
   filesFrom(index: number): readonly Pick<Segment, "name" | "path">[] {
     return this.#segments.filter(({ lastIndex }) => lastIndex >= index);

@@ -194,6 +194,18 @@ class SegmentedWal implements Wal {
     await this.#writer.submit({ kind: "withoutRetry", run });
   }
 
+  async closeSegment(index: number): Promise<number> {
+    // The entry may still be in the queue.
+    await this.#writer.submit({ kind: "withoutRetry", run: () => Promise.resolve() });
+    if (this.#chain.closedEndOf(index) === undefined) {
+      const previousIndex = this.lastIndex;
+      const previousTerm = this.term(previousIndex) ?? 0;
+      const segmentStart = { previousIndex, previousTerm, isReset: false };
+      await this.#writer.submit({ kind: "startSegment", segmentStart });
+    }
+    return this.#chain.closedEndOf(index) ?? this.lastIndex;
+  }
+
   async verify(): Promise<number> {
     await this.#chain.findLostFiles();
     let hasNew = false;

@@ -82,6 +82,12 @@ export interface Wal extends AsyncDisposable {
    */
   dropThrough(index: number): Promise<void>;
   /**
+   * Ends the segment that has `index`, so that `dropThrough` can delete it.
+   *
+   * @returns the index for `dropThrough`: the last one of that segment, and at least `index`
+   */
+  closeSegment(index: number): Promise<number>;
+  /**
    * Removes all entries. The next appended entry gets `index + 1`, and `term` counts as the term of
    * the entry at `index`.
    */

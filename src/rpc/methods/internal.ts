@@ -18,6 +18,8 @@ import {
   ManualVirtualIpsResult,
   msgpackCodec,
   NodeInfo,
+  PurgeStatus,
+  ServerPurge,
   struct,
   summarizeCatalog,
   text,
@@ -25,6 +27,7 @@ import {
   type CatalogSummary,
   type HistoryFilter,
   type HistoryPage,
+  type Static,
 } from "../../model/index.ts";
 import { peerQueryArgs } from "./catalog.ts";
 import {
@@ -94,6 +97,30 @@ const PURGE = {
   reply: unconvertedReply(msgpackCodec(HistoryPurge)),
   fallback: () => Promise.reject(refused("The leader cannot purge the history: it runs Consul")),
 } as const;
+
+type KeyPurgeRequest = Readonly<{
+  Datacenter: string;
+  Token: string;
+  Key: string;
+  Recurse: boolean;
+}>;
+const KEY_PURGE = {
+  routing: "leader",
+  isIdempotent: true,
+  args: requestArgs(
+    struct("KeyPurgeRequest", { Datacenter: text(), Token: text(), Key: text(), Recurse: bool() }),
+  ),
+  reply: unconvertedReply(msgpackCodec(PurgeStatus)),
+  fallback: () =>
+    Promise.reject(refused("A server doesn't support purging keys. Upgrade it first")),
+} as const;
+const OwnPurgeRequest = struct("OwnPurgeRequest", {
+  Datacenter: text(),
+  Token: text(),
+  ID: text(),
+  Index: int(),
+  WallMs: int(),
+});
 
 const SERVICE_DUMP_QUERY = {
   ...PEER_QUERY,
@@ -260,6 +287,22 @@ export const INTERNAL = {
   "Internal.PurgeOwnHistory": method<PurgeRequest, HistoryPurge>({
     ...PURGE,
     routing: "any-server",
+  }),
+  /**
+   * Erases the past values of keys on all servers. Rollcall 3.0.0 has none of these three methods.
+   * It would ignore a key in `Internal.PurgeHistory`, and delete the whole history.
+   */
+  "Internal.PurgeKeys": method<KeyPurgeRequest, PurgeStatus>({
+    ...KEY_PURGE,
+    rate: "write",
+    isVital: true,
+  }),
+  "Internal.PurgeStatus": method<KeyPurgeRequest, PurgeStatus>({ ...KEY_PURGE, rate: "read" }),
+  "Internal.OwnPurgeStatus": method<Static<typeof OwnPurgeRequest>, ServerPurge>({
+    routing: "any-server",
+    rate: "read",
+    args: requestArgs(OwnPurgeRequest),
+    reply: unconvertedReply(msgpackCodec(ServerPurge)),
   }),
   "Internal.EventFire": serverMethod<EventFire, void>({
     rate: "write",

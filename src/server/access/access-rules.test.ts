@@ -215,6 +215,9 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Internal.RecentChanges": ALL_CHANGES,
   "Internal.PurgeHistory": { Index: 0 },
   "Internal.PurgeOwnHistory": { Index: 0 },
+  "Internal.PurgeKeys": { Key: "a", Recurse: false },
+  "Internal.PurgeStatus": { Key: "a", Recurse: false },
+  "Internal.OwnPurgeStatus": { ID: "a", Index: 0, WallMs: 0 },
   "Internal.Usage": { Question: "service", Name: "web", Kinds: null, PeriodMs: 1 },
   "Internal.ExchangeUsage": { Question: "", Name: "", Table: "" },
   "Internal.HandOverUsage": { Question: "", Name: "", Table: "" },
@@ -557,6 +560,9 @@ test("a recording contains the smallest policy for each method", { tags: "ci" },
     Internal.RecentChanges: acl = "read"; mesh = "read"; key_prefix "" read; node_prefix "" read; service_prefix "" read; session_prefix "" read; query_prefix "" read
     Internal.PurgeHistory: acl = "write"
     Internal.PurgeOwnHistory: acl = "write"
+    Internal.PurgeKeys: acl = "write"
+    Internal.PurgeStatus: acl = "write"
+    Internal.OwnPurgeStatus: acl = "write"
     Internal.Usage: service "web" read
     Internal.ExchangeUsage: acl = "write"
     Internal.CatalogOverview: operator = "read"

@@ -317,6 +317,9 @@ export const internalAccess: AccessRules<"Internal"> = {
   "Internal.RecentChanges": (caller, filter) => historyFilterOf(caller, filter),
   "Internal.PurgeHistory": requireAclWrite,
   "Internal.PurgeOwnHistory": requireAclWrite,
+  "Internal.PurgeKeys": requireAclWrite,
+  "Internal.PurgeStatus": requireAclWrite,
+  "Internal.OwnPurgeStatus": requireAclWrite,
   "Internal.Usage": requireUsageAccess,
   "Internal.ExchangeUsage": requireAclWrite,
   /** The handler checks the secret in the request. */

@@ -50,6 +50,8 @@ export interface Consensus extends AsyncDisposable {
   /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
   readonly snapshot: { readonly index: number; readonly term: number };
+  /** The lowest index whose entry, or the state before it, is still on this server's disk. */
+  readonly oldestIndex: number;
   /**
    * Returns the milliseconds since a follower's last response to this leader; Infinity if there was
    * none.
@@ -94,6 +96,8 @@ export interface Consensus extends AsyncDisposable {
    * @param install installs the decoded state in this server's store
    */
   restore(slices: AsyncIterable<Uint8Array>, index: number, install: () => void): Promise<void>;
+  /** Raises `oldestIndex` beyond an applied index. See `Raft.eraseThrough`. */
+  eraseThrough(index: number): Promise<void>;
   /** Whether this server leads, and is `behind` only because it gets too little processor time. */
   readonly isStarved?: boolean;
   /** Calls the listener after each change of the leader. */
@@ -151,6 +155,8 @@ export function inMemoryConsensus({ store, self, apply }: InMemoryConsensusOptio
     members: [{ ...self, isVoter: true }],
     membersIndex: 1,
     snapshot,
+    oldestIndex: Infinity,
+    eraseThrough: () => Promise.resolve(),
     lastResponseMs: () => Infinity,
     async apply(command, stamp) {
       if (!isOpen) throw new RollcallError("raft/no-leader");

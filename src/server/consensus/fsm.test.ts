@@ -15,6 +15,7 @@ import { simPlatform } from "../../platform/sim/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { randomCommand } from "../endpoints/random-commands.testkit.ts";
 import { kvs, register, registration } from "../endpoints/testkit.ts";
+import { purgeCommand } from "../history/index.ts";
 import { createFsm, skipTypes } from "./fsm.ts";
 import { timeCommands } from "../monitoring/server-metrics.ts";
 import {
@@ -24,6 +25,7 @@ import {
   encodeCommand,
   encodeSnapshot,
   encodeStamped,
+  splitCommand,
   Store,
   type ApplyResult,
 } from "../state/index.ts";
@@ -193,6 +195,19 @@ describe("an entry that cannot be applied", () => {
     for (let index = 1; index <= 1000; index += 1) apply(entryOf(index, Uint8Array.of(44)));
     expect(count).toBe(100);
   });
+});
+
+test("a purge drops the chunks of a write that an earlier leader has left incomplete", () => {
+  const server = start();
+  const Value = Buffer.alloc(600_000, "marked secret");
+  const [chunk] = splitCommand(encodeCommand(kvs("set", "a", { Value })), () => 1n);
+  server.apply(entryOf(1, chunk?.data ?? Value, chunk?.extensions));
+  const hasSecret = (): boolean => Buffer.from(server.state()).includes("marked secret");
+  expect(hasSecret()).toBe(true);
+
+  const purge = purgeCommand({ Key: "a", Recurse: false, ID: "1", WallMs: 1 });
+  server.apply({ ...entryOf(2, encodeCommand(purge)), term: 2 });
+  expect(hasSecret()).toBe(false);
 });
 
 test("unknown types that Consul marks as optional are stored and ignored", () => {

@@ -7,6 +7,7 @@ import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import type { Command, SkipsType, TxnResponse } from "../../model/index.ts";
 import { noLogger, type Logger, type Random, type Scheduler } from "../../platform/index.ts";
 import type { Entry, StateMachine } from "../../raft/index.ts";
+import { isPurgeCommand } from "../history/index.ts";
 import {
   ChunkCollector,
   decodeSnapshot,
@@ -108,6 +109,8 @@ export function createFsm({
       const whole = isChunk(extensions) ? chunks.add({ term, data, extensions }, keepChunks) : data;
       const decoded = whole === undefined ? undefined : decodeStamped(whole, skipsType);
       if (decoded === undefined) return NOTHING_DONE;
+      // Otherwise, the snapshot of a purge would keep a part of a value that was never stored.
+      if (isPurgeCommand(decoded.command)) chunks.dropBefore(term);
       const result = yield* apply(index, decoded.command, decoded.stamp);
       if (hasFailed(result)) {
         skips.reportTemplate(index, decoded.command, result);
@@ -147,12 +150,7 @@ export function createFsm({
         isChunk(extensions) ? faultOfChunk(extensions) : rules.faultOfCommand(data, skipsType),
       snapshot: () => encodeSnapshot(content()),
       restore: async (slices) => install(await decode(slices)),
-      reset: () =>
-        install({
-          tables: new Store().snapshot(),
-          lastIndex: 0,
-          chunks: new ChunkCollector().state,
-        }),
+      reset: () => install(emptyContent()),
       decode: async (slices) => {
         const received = await decode(slices);
         return () => install(received);
@@ -161,6 +159,12 @@ export function createFsm({
     entriesOf: (command, stamp) => entriesOf(command, stamp, operations),
   };
 }
+
+const emptyContent = (): SnapshotContent => ({
+  tables: new Store().snapshot(),
+  lastIndex: 0,
+  chunks: new ChunkCollector().state,
+});
 
 function entriesOf(
   command: Command,

@@ -161,6 +161,10 @@ export class RaftConsensus implements Consensus {
   get snapshot(): { readonly index: number; readonly term: number } {
     return this.#storage?.snapshots.newest ?? { index: 0, term: 0 };
   }
+  get oldestIndex(): number {
+    const { wal, snapshots } = this.#storage ?? {};
+    return Math.min(wal?.firstIndex ?? 0, ...(snapshots?.all ?? []).map(({ index }) => index + 1));
+  }
   /** Whether this server has neither log entries nor a snapshot, and has lost none. */
   get isNew(): boolean {
     if (this.condition.kind === "damaged") return false;
@@ -306,6 +310,10 @@ export class RaftConsensus implements Consensus {
 
   restore(slices: AsyncIterable<Uint8Array>, index: number, install: () => void): Promise<void> {
     return this.#call((raft) => raft.restore(slices, index, install));
+  }
+
+  eraseThrough(index: number): Promise<void> {
+    return this.#call((raft) => raft.eraseThrough(index), requestRefused);
   }
 
   subscribe(listener: () => void): Disposable {

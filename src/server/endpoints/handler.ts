@@ -18,6 +18,8 @@ import type {
   Verification,
   Command,
   HistoryPurge,
+  PurgeStatus,
+  ServerPurge,
   KvReplication,
   KvReplicationState,
   NodeCoordinate,
@@ -38,7 +40,7 @@ import type {
 } from "../../rpc/index.ts";
 import type { FilteredValues, PendingOwners, TokenResolver } from "../access/index.ts";
 import type { CertificateAuthority } from "../ca/index.ts";
-import type { History } from "../history/index.ts";
+import type { History, PurgeTarget } from "../history/index.ts";
 import type { Logins } from "../login/index.ts";
 import type { Gates } from "../gates/feature-gates.ts";
 import type { ApplyResult, CommandStamp, Store } from "../state/index.ts";
@@ -97,6 +99,7 @@ export interface EndpointContext {
   readonly apply: (command: Command, origin?: CommandOrigin) => Promise<ApplyResult>;
   readonly gates: Gates;
   readonly history: History;
+  readonly purges: Purges;
   readonly locks: Locks;
   /** Collects coordinates, which are written in batches. */
   readonly coordinates: { update(coordinate: NodeCoordinate): void };
@@ -265,6 +268,14 @@ export interface Leadership {
   renewSession(sessionId: string): boolean;
   /** Deletes the history on all servers. Call it only on the leader. */
   purgeHistory(token: string): Promise<HistoryPurge>;
+}
+export interface Purges {
+  /** Commits the record of a purge. Call it only on the leader. */
+  start(target: PurgeTarget): Promise<void>;
+  /** Asks all servers for the progress of the latest purge of a key or prefix. */
+  report(target: PurgeTarget, token: string): Promise<PurgeStatus>;
+  /** Waits briefly for this server to complete a purge, and returns its progress. */
+  reportOwn(purge: Readonly<{ ID: string; Index: number; WallMs: number }>): Promise<ServerPurge>;
 }
 export interface Datacenters {
   /**

@@ -13,6 +13,7 @@ export type {
   Locks,
   PeeringContext,
   PeeringWrites,
+  Purges,
   Reports,
 } from "./handler.ts";
 export { valueOf } from "./handler.ts";

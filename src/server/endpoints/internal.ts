@@ -147,6 +147,12 @@ export const internalHandlers: Handlers<"Internal"> = {
   "Internal.ExchangeUsage": ({ reports }, args) => reports.usage.exchange(args),
   "Internal.HandOverUsage": ({ reports }, args) => reports.usage.takeOver(args),
   "Internal.PurgeHistory": ({ leadership }, { Token }) => leadership.purgeHistory(Token),
+  "Internal.PurgeKeys": async ({ purges }, args) => {
+    await purges.start(args);
+    return purges.report(args, args.Token);
+  },
+  "Internal.PurgeStatus": ({ purges }, args) => purges.report(args, args.Token),
+  "Internal.OwnPurgeStatus": ({ purges }, args) => purges.reportOwn(args),
   "Internal.PurgeOwnHistory": async ({ history }, { Index }) => {
     const names = [history.options.server];
     return (await history.purge(Index))

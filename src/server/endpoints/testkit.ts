@@ -6,6 +6,8 @@ import { testMemory } from "../../limits/testkit.ts";
 import {
   DEFAULT_SERVICE,
   NO_BACKUPS,
+  PurgeStatus,
+  ServerPurge,
   Top,
   UsageReport,
   zeroValue,
@@ -161,6 +163,11 @@ export function endpointsUnderTest(
       failover: new OrderedFailover(platform.clock),
     },
     history,
+    purges: {
+      start: () => Promise.resolve(),
+      report: async () => zeroValue(PurgeStatus),
+      reportOwn: async () => zeroValue(ServerPurge),
+    },
     replication: { readOnlyPrefixes: [], states: () => [] },
     reports: {
       backups: async () => NO_BACKUPS,

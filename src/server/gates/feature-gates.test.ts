@@ -35,6 +35,13 @@ test("any Consul server keeps the gate of key TTLs closed", () => {
   expect(gatesOf([server("a", "1.16.4", { pv: 1 })]).gates.isOpen("key TTL")).toBe(true);
 });
 
+test("Consul and Rollcall 3.0.0 keep the gate of purges closed", () => {
+  const blockerBeside = (Features: object) =>
+    gatesOf([server("a", "1.16.4", Features)]).gates.blockerOf("purges");
+  const features = [{}, { pv: 1 }, { pv: 1, hp: 1 }];
+  expect(features.map(blockerBeside)).toEqual(["a-name", "a-name", undefined]);
+});
+
 test("commands have stamps only beside versions that were tested with them", () => {
   const isOpen = (version: string, Features = {}) =>
     gatesOf([server("a", version, Features)]).gates.isOpen("stamps");

@@ -76,6 +76,11 @@ const GATES = {
     isMetBy: (tags) => isRollcall(tags) || tags.Version === "1.16.4",
     usedBy: noRecord,
   },
+  /**
+   * Purges of past values. Other servers store the record of a purge without harm, but keep the
+   * values. See `history/purger.ts`.
+   */
+  purges: { isMetBy: ({ Features }) => Features["hp"] !== undefined, usedBy: noRecord },
 } as const satisfies Readonly<Record<string, Gate>>;
 
 export type GateName = keyof typeof GATES;
@@ -115,7 +120,7 @@ export class FeatureGates implements Gates {
     const known = servers().filter(({ id }) => counts(id));
     // A development agent does not advertise the features of Rollcall, so add them to its own tags.
     const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
-      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1 } } : tags;
+      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1, hp: 1 } } : tags;
     return (
       known.find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
       [ownId, ...peerIds().filter(counts)].find((id) => !known.some((server) => server.id === id))

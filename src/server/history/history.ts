@@ -31,9 +31,11 @@ import {
   type PreparingObserver,
   type Tables,
 } from "../state/index.ts";
+import { eraseValues } from "./erase-values.ts";
 import { JournalFiles } from "./journal-files.ts";
 import type { ChangeAuthor } from "./journal-format.ts";
 import { Journal, SEGMENT_AGE_SHARE, type JournalOptions } from "./journal.ts";
+import type { PurgeRecord } from "./purge-record.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -91,7 +93,7 @@ export class History implements PreparingObserver, AsyncDisposable {
   readonly journals: readonly Journal[];
   readonly options: HistoryOptions;
   /**
-   * Counts how often the history was deleted. If the count changes during a read, the reader must
+   * Counts how often values were purged. If the count changes during a read, the reader must
    * discard its results, because they may contain purged values.
    */
   clearCount = 0;
@@ -350,6 +352,22 @@ export class History implements PreparingObserver, AsyncDisposable {
     const deleting = this.#flush().then((isSwept) => void (isDeleted = isSwept));
     await waitAtMost(platform.clock, DISK_WAIT_MS, deleting);
     return isDeleted;
+  }
+
+  /**
+   * Erases the previous values that purges cover. This server must have applied their records.
+   *
+   * @throws {RollcallError} `disk/failed` if a file may still have such a value
+   */
+  async erase(purges: readonly PurgeRecord[]): Promise<void> {
+    const pause = () => this.options.platform.scheduler.yield("bulk", "history");
+    for (const journal of this.journals.filter(({ kinds }) => kinds.includes("key"))) {
+      try {
+        await eraseValues(journal, purges, { files: this.#files, pause });
+      } finally {
+        this.clearCount += 1;
+      }
+    }
   }
 
   /** Writes the last changes. Call it after Raft has stopped. */

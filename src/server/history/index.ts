@@ -6,3 +6,11 @@ export { History } from "./history.ts";
 export type { ChangeAuthor, JournalEntry } from "./journal-format.ts";
 export { SUMMARIZED } from "./reduce-entries.ts";
 export type { Journal } from "./journal.ts";
+export {
+  findPurge,
+  isPurgeCommand,
+  purgeCommand,
+  type PurgeRecord,
+  type PurgeTarget,
+} from "./purge-record.ts";
+export { Purger } from "./purger.ts";

@@ -5,7 +5,7 @@
  * entry.
  */
 import { join } from "node:path";
-import { messageOf } from "../../errors/index.ts";
+import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   KeyedQueue,
   withoutDiskDeadlines,
@@ -23,6 +23,8 @@ import type { Journal, Segment } from "./journal.ts";
  */
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const FILE_NAME = /^([a-z]+)-(\d{16})-(\d+)-(\d+)\.journal$/;
+/** Matches the temporary file that a crash leaves while a segment's file is replaced. */
+const TEMPORARY_NAME = /\.journal\..*\.tmp$/;
 
 const fileNameOf = (journal: string, { offset, afterIndex, startMs }: Segment): string =>
   `${journal}-${String(offset).padStart(16, "0")}-${afterIndex}-${startMs}.journal`;
@@ -99,8 +101,13 @@ export class JournalFiles implements Disposable {
 
   /** Reads the file of a segment. Returns an empty array if the file is missing or unreadable. */
   async read(journal: string, segment: Segment): Promise<Uint8Array> {
-    const reading = this.#options.platform.disk.read(this.#pathOf(journal, segment));
+    const reading = this.readOrThrow(journal, segment);
     return (await reading.catch((error: unknown) => this.#fail(error))) ?? new Uint8Array();
+  }
+
+  /** Reads the file of a segment. Returns undefined if the file is missing. */
+  readOrThrow(journal: string, segment: Segment): Promise<Uint8Array | undefined> {
+    return this.#options.platform.disk.read(this.#pathOf(journal, segment));
   }
 
   /**
@@ -128,6 +135,23 @@ export class JournalFiles implements Disposable {
     });
   }
 
+  /**
+   * Does the same as `sync`.
+   *
+   * @throws {RollcallError} `disk/failed` unless the files of deleted segments are gone, and those
+   *   of rewritten segments are replaced
+   */
+  async syncOrThrow(): Promise<void> {
+    const isSwept = await this.sync();
+    const hasOldFile = this.#options.journals.some(({ name, segments }) =>
+      segments.some(
+        (segment) => segment.isRewritten && this.#names?.has(fileNameOf(name, segment)),
+      ),
+    );
+    if (isSwept && !hasOldFile && !this.#isClosed) return;
+    throw new RollcallError("disk/failed", `cannot update the files in ${this.#directory}`);
+  }
+
   /** Stops all further changes of files, because another process may own the directory next. */
   [Symbol.dispose](): void {
     this.#isClosed = true;
@@ -136,7 +160,9 @@ export class JournalFiles implements Disposable {
   async #list(): Promise<Set<string>> {
     if (this.#names !== undefined) return this.#names;
     const names = ((await this.#disk.list(this.#directory)) ?? []).map(({ name }) => name);
-    return (this.#names ??= new Set(names.filter((name) => FILE_NAME.test(name))));
+    return (this.#names ??= new Set(
+      names.filter((name) => FILE_NAME.test(name) || TEMPORARY_NAME.test(name)),
+    ));
   }
 
   async #sweep(kept: readonly Journal[]): Promise<void> {
@@ -157,6 +183,12 @@ export class JournalFiles implements Disposable {
       if (bytes === undefined || writtenBytes === bytes.length || this.#isClosed) continue;
       await this.#disk.makeDirectory(this.#directory, { mode: 0o700 });
       this.#names?.add(fileNameOf(journal.name, segment));
+      if (segment.isRewritten) {
+        await this.#disk.replace(this.#pathOf(journal.name, segment), bytes);
+        [segment.writtenBytes, segment.isRewritten] = [bytes.length, false];
+        continue;
+      }
+
       await using file = await this.#disk.open(this.#pathOf(journal.name, segment));
       // Another program may have deleted or truncated the file, so the write starts at the file's
       // real end if that is earlier.

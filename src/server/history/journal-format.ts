@@ -172,15 +172,25 @@ export function encodeName(name: string): Buffer {
  */
 export function decodeEntries(file: Uint8Array): JournalEntry[] {
   const entries: JournalEntry[] = [];
+  for (const block of intactBlocksOf(file)) readEntries(block, entries);
+  return entries;
+}
+
+/** Returns whether `decodeEntries` reads all bytes of a file. */
+export const isIntact = (file: Uint8Array): boolean =>
+  intactBlocksOf(file).reduce((sum, block) => sum + HEADER_BYTES + block.length, 0) === file.length;
+
+function intactBlocksOf(file: Uint8Array): Uint8Array[] {
+  const blocks: Uint8Array[] = [];
   const view = dataViewOf(file);
   for (let start = HEADER_BYTES; start <= file.length;) {
     const block = file.subarray(start, start + view.getUint32(start - HEADER_BYTES));
     const checksum = view.getUint32(start - 4);
     if (crc32(block, FORMAT) !== checksum && crc32(block, FORMAT_WITH_COUNTS) !== checksum) break;
-    readEntries(block, entries);
+    blocks.push(block);
     start += block.length + HEADER_BYTES;
   }
-  return entries;
+  return blocks;
 }
 
 const readInteger = (reader: MsgpackReader): number => reader.integer(0, Number.MAX_SAFE_INTEGER);

@@ -70,6 +70,8 @@ export interface Segment {
    */
   bytes: Uint8Array | undefined;
   writtenBytes: number;
+  /** Whether the file still has the content from before a purge, and must be replaced. */
+  isRewritten?: boolean;
   /**
    * How many bytes of this segment each writer (a token, or an agent without ACLs) has caused. The
    * files do not store these numbers, so after a restart they are undefined until `shrink` has read
@@ -96,7 +98,7 @@ export interface JournalOptions {
 
 type CommandChanges = Omit<QueuedEntry, "afterIndex" | "gap">;
 /** Yields to other work, if there is any. */
-type Pause = () => Promise<void> | undefined;
+export type Pause = () => Promise<void> | undefined;
 
 interface ReadRange {
   readonly afterIndex: number;
@@ -506,21 +508,27 @@ const sizeOf = (segments: readonly Segment[]): number =>
 const isUnwritten = ({ bytes, writtenBytes, sizeBytes }: Segment): boolean =>
   bytes !== undefined && writtenBytes < sizeBytes;
 
+export type EncodedSegment = Readonly<{ bytes: Uint8Array; usage: SegmentUsage }>;
+
 /** Decodes files, and encodes their entries as one block, with less detail if `reduce` is given. */
 function* rewrite(
   files: readonly Uint8Array[],
   reduce?: Reduction["apply"],
-): Steps<{ readonly bytes: Uint8Array; readonly usage: SegmentUsage }> {
+): Steps<EncodedSegment> {
   const decoded: QueuedEntry[] = [];
   for (const entry of files.flatMap(decodeEntries)) {
     decoded.push({ ...entry, changes: yield* mapInSteps(entry.changes, (change) => change) });
   }
 
-  const entries = reduce === undefined ? decoded : yield* reduce(decoded);
+  const encoded = yield* encodeSegment(reduce === undefined ? decoded : yield* reduce(decoded));
+  encoded.usage.close();
+  return encoded;
+}
+
+export function* encodeSegment(entries: readonly QueuedEntry[]): Steps<EncodedSegment> {
   for (const entry of entries) yield* encodeInAdvance(entry);
   const usage = new SegmentUsage();
   const { block } = encodeBlock(entries, Infinity, usage);
-  usage.close();
   return { bytes: block, usage };
 }
 

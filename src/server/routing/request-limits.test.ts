@@ -17,7 +17,7 @@ test("the same methods as in Consul count as writes, and Rollcall's own writes",
     Coordinate.Update Intention.Apply Internal.EventFire KVS.Apply PreparedQuery.Apply Session.Apply Session.Renew Txn.Apply
     FederationState.Apply Peering.Delete Peering.Establish Peering.ExchangeSecret Peering.GenerateToken`;
   const own = `ACL.OIDCCallback ACL.Restore AgentTask.Request KVS.Acquire KVS.ApplyExpiring KVS.ApplyFenced
-    Internal.AssignManualServiceVIPs Internal.PurgeHistory Internal.PurgeOwnHistory`;
+    Internal.AssignManualServiceVIPs Internal.PurgeHistory Internal.PurgeKeys Internal.PurgeOwnHistory`;
   expect(namesOf("write")).toEqual(`${ofConsul} ${own}`.split(/\s+/).toSorted());
 });
 

@@ -30,7 +30,7 @@ import { decodeSnapshot, encodeSnapshot, type SnapshotContent } from "../state/i
 import { encodePeers, type SnapshotMetaJson } from "../../raft/wire/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { usesOwnState } from "../routing/condition-guard.ts";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import type { Duplex } from "node:stream";
 
 export interface ServerSnapshotsOptions {
@@ -277,6 +277,8 @@ export interface StateSpool extends AsyncDisposable {
   /** Reads everything written, from the start. */
   slices(): AsyncIterable<Uint8Array>;
 }
+
+export const spoolPathOf = (dataDir: string): string => join(dataDir, "raft", "restoring.tmp");
 
 /**
  * Returns a spool that keeps the state in a file while a restore is checked.

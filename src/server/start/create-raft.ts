@@ -13,11 +13,12 @@ import { monitorCpuStarvation } from "../monitoring/cpu-starvation.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
 import { FeatureGates, trackUnprovenServers, runsRollcall } from "../gates/feature-gates.ts";
 import { createFsm, type Fsm } from "../consensus/fsm.ts";
-import type { History } from "../history/index.ts";
+import type { History, Purger } from "../history/index.ts";
 import { RaftConsensus, type RaftConsensusOptions } from "../consensus/raft-consensus.ts";
 import { openRecoveredRaftStorage } from "../consensus/raft-storage.ts";
 import { timeCommands, timeTransport } from "../monitoring/server-metrics.ts";
 import type { ApplyEffects } from "../state/index.ts";
+import { createPurger } from "./purge-keys.ts";
 import { recordHistory } from "./record-history.ts";
 import type { LocalState, ServerSetup } from "../server-setup.ts";
 
@@ -29,6 +30,7 @@ export interface RaftParts {
   readonly transport: StreamTransport;
   readonly fsm: Fsm;
   readonly history: History;
+  readonly purger: Purger;
   readonly gates: FeatureGates;
   /** Returns the leader's RPC address; undefined if this server is the leader or knows none. */
   readonly remoteLeader: () => RemoteServer | undefined;
@@ -86,6 +88,7 @@ export function createRaft(
     transport,
     fsm,
     history,
+    purger: createPurger(setup, store, consensus, history),
     gates: new FeatureGates({
       store,
       ownId: self.id,

@@ -2,7 +2,6 @@
  * Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and
  * the verification of replicas.
  */
-import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
 import { LimitLog } from "../../limits/index.ts";
 import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
@@ -12,7 +11,12 @@ import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import type { ServerPermissions } from "../routing/server-permissions.ts";
-import { diskSpool, memorySpool, ServerSnapshots } from "../rpc-port/snapshot-endpoint.ts";
+import {
+  diskSpool,
+  memorySpool,
+  ServerSnapshots,
+  spoolPathOf,
+} from "../rpc-port/snapshot-endpoint.ts";
 import { ReadView, type Store } from "../state/index.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";
 import { Verifier } from "../verify/index.ts";
@@ -64,9 +68,7 @@ export function createSnapshots(
     },
     install: raft.fsm.install,
     openSpool: async () =>
-      config.devMode
-        ? memorySpool()
-        : diskSpool(disk, join(config.dataDir, "raft", "restoring.tmp")),
+      config.devMode ? memorySpool() : diskSpool(disk, spoolPathOf(config.dataDir)),
     leader: raft.remoteLeader,
     forward: wan.forwardOnce,
     dial: (server) =>

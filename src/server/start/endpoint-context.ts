@@ -26,6 +26,7 @@ import { createAutoConfigContext } from "./auto-config-context.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { Leader } from "./create-leader.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
+import { createPurges } from "./purge-keys.ts";
 import { purgeServers } from "./record-history.ts";
 import type { LocalState, ServerSetup } from "../server-setup.ts";
 
@@ -82,6 +83,7 @@ export function createEndpointContext(
     apply: writes.applyWithinQuota,
     gates: raft.gates,
     history: raft.history,
+    purges: createPurges(setup, { ...options, store: state.store }),
     locks,
     coordinates: scope.use(
       new CoordinateBatches(platform.clock, logger, async (body) => {

@@ -195,6 +195,11 @@ export class ChunkCollector {
     return concatBytes(inOrder.map(({ Data }) => Data));
   }
 
+  /** Drops the incomplete commands of earlier terms, which no leader can complete. */
+  dropBefore(term: number): void {
+    if (this.#term < term) this.#collected.clear();
+  }
+
   restore(state: ChunkingState): void {
     this.#collected = copyOf(state);
     this.#term = 0;

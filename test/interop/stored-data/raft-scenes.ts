@@ -156,3 +156,33 @@ export async function recordStamps(recording: Recording): Promise<void> {
     until: ({ Changes }) => Changes.filter(({ Author }) => Author !== undefined).length === 2,
   });
 }
+
+/**
+ * A server has completed one purge, and was killed before it had noted a second one as complete.
+ * Its log starts after both.
+ */
+export async function recordPurged(recording: Recording): Promise<void> {
+  const start = () => recording.startAgent("s1", FIRST, "-server", "-bootstrap", SETTINGS);
+  const [completed, aside] = [recording.path("s1", "purges.json"), recording.path("aside")];
+  const server = start();
+  await recording.waitFor(FIRST, "PUT kv/ready");
+  for (const value of ["first", "second"]) {
+    for (const key of ["secret", "secrets/a", "kept"]) {
+      await recording.send(FIRST, `PUT kv/${key}`, value);
+    }
+  }
+  await recording.send(FIRST, "PUT history/purge?key=secret");
+  cpSync(completed, aside);
+  await recording.send(FIRST, "PUT history/purge?key=secrets/&recurse");
+  await recording.send(FIRST, "PUT kv/secret", "third");
+  await sleep(1500);
+  await server.kill("SIGKILL");
+  renameSync(aside, completed);
+
+  await recording.freeze();
+  start();
+  await recording.request(FIRST, "GET kv/?recurse&consistent");
+  await recording.request(FIRST, "GET history/purge?key=secret");
+  await recording.request(FIRST, "GET history/purge?key=secrets/&recurse");
+  await recording.request(FIRST, "GET history?kind=key&values");
+}

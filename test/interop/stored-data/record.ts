@@ -12,6 +12,7 @@ import { recordApps } from "./apps-scene.ts";
 import {
   recordDamagedServer,
   recordFollower,
+  recordPurged,
   recordRareCommands,
   recordStamps,
 } from "./raft-scenes.ts";
@@ -25,6 +26,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   "damaged-server": recordDamagedServer,
   "rare-commands": recordRareCommands,
   stamps: recordStamps,
+  purged: recordPurged,
   "secure-directory": recordSecureDirectory,
   authorities: recordAuthorities,
   clients: recordClients,

@@ -420,6 +420,7 @@ test.each([
       vsn: "2",
       build: "1.16.4:",
       ft_pv: "1",
+      ft_hp: "1",
       rollcall,
     },
     profile: LAN_PROFILE,

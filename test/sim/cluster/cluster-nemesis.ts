@@ -66,6 +66,10 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
       case "transfer":
         void leader?.raft?.transferLeadership().catch(() => undefined);
         return;
+      case "purge":
+        for (const { raft } of servers)
+          raft?.eraseThrough(raft.applied.index).catch(() => undefined);
+        return;
       case "change":
         return this.#change(target);
       case "damaged file":

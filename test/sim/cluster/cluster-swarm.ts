@@ -44,6 +44,8 @@ export type FaultKind = (
   | typeof DAMAGE_FAULTS
   | typeof LOSS_FAULTS
   | typeof RESTORE_FAULTS
+  // No swarm draws this one. erased-logs.test.ts adds it to each of them.
+  | ["purge"]
 )[number];
 
 export interface Swarm {

@@ -71,7 +71,7 @@ test("each kind of config entry is in a golden file", () => {
 test("each kind of change is in the history of a golden file, and some have an author", () => {
   type Change = { Kind: string; Author?: { AccessorID: string } };
   const changes = steps.flatMap((step) =>
-    step.kind === "request" && step.request.startsWith("GET /v1/history")
+    step.kind === "request" && /^GET \/v1\/history(\?|$)/.test(step.request)
       ? (step.body as { Changes: Change[] }).Changes
       : [],
   );

@@ -67,8 +67,9 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("raft/wal/manifest", 1, SERVER, "raft/wal/manifest"),
   stored("raft/wal/recover-segments", 1, SERVER, SEGMENTS),
   stored("raft/wal/segment-chain", 2, SERVER, SEGMENTS),
-  stored("server/history/journal-files", 1, SERVER, "history/catalog-*.journal", "history/keys-*.journal",
+  stored("server/history/journal-files", 2, SERVER, "history/catalog-*.journal", "history/keys-*.journal",
     "history/configuration-*.journal"),
+  stored("server/history/purger", 1, "4.0.0/purged", "purges.json"),
   stored("server/usage/server-usage", 1, SERVER, "usage.jsonl"),
   stored("server/import/consul-data-dir", 2, IMPORTED, "raft/raft.db"),
 

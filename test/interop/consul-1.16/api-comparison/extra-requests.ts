@@ -65,6 +65,8 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["GET", "/v1/usage/graph"],
   ["GET", "/v1/history"],
   ["DELETE", "/v1/history"],
+  ["PUT", "/v1/history/purge?key=a"],
+  ["GET", "/v1/history/purge?key=a"],
   ["GET", "/v1/internal/ui/summary"],
   ["GET", "/v1/internal/hidden-readers"],
   ["GET", "/v1/connect/troubleshoot?source=fx&destination=fx"],

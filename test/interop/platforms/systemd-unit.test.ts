@@ -20,6 +20,7 @@ import { buildPackages, commandsOf, SystemdMachines } from "./systemd-machines.t
 const [SERVER, MOVED, PLAIN] = ["10.0.0.1", "10.0.0.2", "10.0.0.3"] as const;
 /** Addresses that the box has for a while, as machines without an agent. */
 const [EXTERNAL, FIREWALLED] = ["10.0.0.201", "10.0.0.202"] as const;
+const ALLOW_PING = "CapabilityBoundingSet=CAP_NET_RAW\nAmbientCapabilities=CAP_NET_RAW";
 const SINGLE_SERVER = "server = true\nbootstrap = true\nperformance { raft_multiplier = 1 }\n";
 
 let machines: SystemdMachines;
@@ -115,7 +116,7 @@ describe("the unit of the deb", () => {
   });
 
   test("probes external nodes with ping", { tags: ["iptables"] }, async () => {
-    await restartWith("");
+    await restartWith("", ALLOW_PING);
     const { box } = machines;
     await box.output(`for address in ${EXTERNAL} ${FIREWALLED}; do ip address add $address/24 dev machines; done
       iptables -A INPUT -d ${FIREWALLED} -p tcp -j DROP`);
@@ -130,7 +131,7 @@ describe("the unit of the deb", () => {
     await waitFor(healthOf("open"), "Node not live or unreachable");
     await waitFor(healthOf("firewalled"), "Node alive or reachable");
 
-    await restartWith("", "CapabilityBoundingSet=~CAP_NET_RAW\nAmbientCapabilities=~CAP_NET_RAW");
+    await restartWith("");
     await waitFor(healthOf("firewalled"), "ping failed to run");
     expect(await shell("curl -s localhost:8500/v1/health/service/firewalled?passing")).toBe("[]");
   });
@@ -144,7 +145,7 @@ describe("the unit of the deb", () => {
         { name = "unit", interval = "1s", os_service = "dbus" },
         { name = "sudo", interval = "1s", args = ["sudo", "-n", "true"] },
       ]
-      watches = [{ type = "key", key = "ready", args = ["sh", "-c", "cat /dev/stdin >/var/lib/rollcall/watched"] }]`);
+      watches = [{ type = "key", key = "ready", args = ["sh", "-c", "cat /dev/stdin >/var/lib/rollcall/watched"] }]`, ALLOW_PING);
     for (const line of ["script passing done", "unit passing", "ping passing", "sudo warning"]) {
       await waitFor(checkStatuses, line);
     }

@@ -4,9 +4,10 @@
  *
  * @module-tag ci
  */
+import { createHash } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ROUTES } from "../../../src/http/routes/routes.ts";
-import { findSecrets, plantSecrets, type PlantedCluster } from "./planted-secrets.ts";
+import { findSecrets, plantSecrets, SECRETS, type PlantedCluster } from "./planted-secrets.ts";
 
 let cluster: PlantedCluster;
 beforeAll(async () => {
@@ -85,7 +86,7 @@ test("a token that can write one of two external checks reads only that definiti
   );
 
   // This token can write all services, but no node.
-  const { body } = await client.call("GET /v1/health/state/any", undefined, cluster.serviceToken);
+  const { body } = await client.call("GET /v1/health/state/any", undefined, SECRETS.token);
   const checks = JSON.parse(body) as { Node: string; Definition: { HTTP?: string } }[];
   const urls = checks.flatMap(({ Node, Definition: { HTTP } }) => (HTTP ? [[Node, HTTP]] : []));
   expect(Object.fromEntries(urls)).toEqual({
@@ -153,4 +154,50 @@ test("only the documented files have a secret", () => {
     /^(?:server \/var\/lib\/rollcall\/(?:raft|history|backups)\/|client \/var\/lib\/rollcall\/(?:checks\/|services\/|agent-cache)|client \/state\/)/;
   expect(found.filter((path) => !documented.test(path))).toEqual([]);
   expect(found).not.toEqual([]);
+});
+
+test.each(["-by=token", "-by=subject", "-agent -by=subject"])("top %s shows no secret", async (flags) => {
+  const outputs = await cluster.recordTraffic(flags);
+  expect(Object.values(outputs).join()).toMatch(/busy|orders|22222222/);
+  expect(findSecrets(outputs)).toEqual({});
+});
+
+test("the metadata of an instance has no hash with which to test guesses", async () => {
+  const { body } = await cluster.client.call("GET /v1/health/service/orders", undefined, "");
+  const settings = JSON.stringify(["password", SECRETS.key.length]) + SECRETS.key;
+  expect(body).not.toContain(createHash("sha256").update(settings).digest("hex").slice(0, 12));
+});
+
+test("an app gets its settings and its own token, but not the operator's", () => {
+  const text = JSON.stringify(cluster.appEnvironment);
+  expect(findSecrets({ text })).toEqual({ text: "key token" });
+  expect(text).not.toContain(cluster.root);
+});
+
+test("a new policy doesn't reveal a value that was moved away", async () => {
+  await cluster.put("kv/app/password", SECRETS.key);
+  await cluster.runAll(["kv mv app/password private/password"]);
+  const SecretID = "33333333-3333-4333-8333-333333333333";
+  await cluster.createToken("app", 'key_prefix "app/" { policy = "write" }', { SecretID });
+
+  for (const path of ["kv/app/password?versions", "history?values&prefix=app/"]) {
+    const read = async (token: string) =>
+      (await cluster.client.call(`GET /v1/${path}`, undefined, token)).body;
+    const texts = { new: await read(SecretID), administrator: await read(cluster.root) };
+    expect(findSecrets(texts), path).toEqual({ administrator: "key" });
+  }
+});
+
+test("commands that revert a change print no value into a pipe", async () => {
+  await cluster.put("kv/ci/password", SECRETS.key);
+  await cluster.runAll(["kv delete -recurse ci/"]);
+  const restored = await cluster.runAll(["kv restore -recurse -yes ci/"]);
+
+  await cluster.put("kv/ci/password", "next");
+  const { body } = await cluster.client.call("GET /v1/kv/ci/password", undefined, cluster.root);
+  const [{ ModifyIndex }] = JSON.parse(body) as [{ ModifyIndex: number }];
+  const undone = await cluster.runAll([`undo -yes ${ModifyIndex}`]);
+
+  const read = await cluster.runAll(["kv get ci/password"]);
+  expect(findSecrets({ ...restored, ...undone, ...read })).toEqual({ "kv get ci/password": "key" });
 });

@@ -21,7 +21,7 @@ for (const [name, row] of Object.entries(COMMANDS)) {
 }
 await import("../../../src/http/pprof.ts");
 
-const SECRETS = {
+export const SECRETS = {
   key: "planted-in-a-key",
   token: "5ec2e75e-c2e7-4ec2-875e-c2e75ec2e75e",
   check: "planted-in-a-check",
@@ -131,12 +131,13 @@ export async function plantSecrets() {
     { Name: "db", Token: SECRETS.token, Service: { Service: "db" } },
     root,
   );
+  const inherited = { CONSUL_HTTP_TOKEN: root };
   const wrapper = new SimWrapper({
     machine: client.platform,
     host: CLIENT,
     port: 8080,
-    flags: ["-config=config/orders/"],
-    env: { CONSUL_HTTP_TOKEN: SECRETS.token },
+    flags: ["-config=config/orders/", `-token=${SECRETS.token}`],
+    env: inherited,
   });
   await server.send({ path: `/v1/acl/tokens?token=${SECRETS.token}` });
   await world.clock.run(60_000);
@@ -170,12 +171,21 @@ export async function plantSecrets() {
     client,
     root,
     readerToken: READER,
-    serviceToken: SECRETS.token,
     accessor: ACCESSOR,
     externalUrl: CHECK.HTTP,
+    appEnvironment: { ...inherited, ...wrapper.apps[0]?.env },
+    put,
+    createToken,
     runAll,
     readStream: (path: string, token: string) =>
       exchange(8500, `GET ${path} HTTP/1.1\r\nHost: a\r\nX-Consul-Token: ${token}\r\n\r\n`),
+
+    /** Returns what `rollcall top` prints about requests that carry the token and the value. */
+    async recordTraffic(flags: string): Promise<Record<string, string>> {
+      const path = `/v1/kv/busy?token=${SECRETS.token}`;
+      world.clock.after(1000, () => void client.send({ method: "PUT", path, body: SECRETS.key }));
+      return runAll([`top -duration=2s ${flags}`]);
+    },
 
     /** Returns the DNS responses for all records of these names. */
     async lookUp(...names: readonly string[]): Promise<Record<string, string>> {

@@ -137,7 +137,8 @@ describe("the unit of the deb", () => {
   });
 
   test("runs checks, watch handlers and remote commands", async () => {
-    await restartWith(`enable_local_script_checks = true
+    await restartWith(
+      `enable_local_script_checks = true
       disable_remote_exec = false
       checks = [
         { name = "script", interval = "1s", args = ["sh", "-c", "echo written >$(mktemp) && echo done >/dev/stdout"] },
@@ -145,7 +146,9 @@ describe("the unit of the deb", () => {
         { name = "unit", interval = "1s", os_service = "dbus" },
         { name = "sudo", interval = "1s", args = ["sudo", "-n", "true"] },
       ]
-      watches = [{ type = "key", key = "ready", args = ["sh", "-c", "cat /dev/stdin >/var/lib/rollcall/watched"] }]`, ALLOW_PING);
+      watches = [{ type = "key", key = "ready", args = ["sh", "-c", "cat /dev/stdin >/var/lib/rollcall/watched"] }]`,
+      ALLOW_PING,
+    );
     for (const line of ["script passing done", "unit passing", "ping passing", "sudo warning"]) {
       await waitFor(checkStatuses, line);
     }

@@ -14,8 +14,8 @@ const FORWARDED = {
 };
 /** Without TLS, browsers do not send `Sec-Fetch-Site`. */
 const REPLACED = { Host: "127.0.0.1:8500", Origin: "http://consul.example.com" };
-/** A read without TLS has neither `Origin` nor `Sec-Fetch-Site`. */
-const READER = { Host: "page.example:8500", "Accept-Language": "en-US,en;q=0.9" };
+/** The only mark of a browser that a page in Firefox cannot remove from a read without TLS. */
+const READER = { Host: "page.example:8500", "Accept-Language": "" };
 const REJECTED = /^403 Rejected a (write|request) from a web page.*http_config\.allowed_hosts/;
 
 async function startAgentWith(defaultToken: string): Promise<SimAgent> {

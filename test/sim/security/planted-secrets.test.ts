@@ -156,11 +156,14 @@ test("only the documented files have a secret", () => {
   expect(found).not.toEqual([]);
 });
 
-test.each(["-by=token", "-by=subject", "-agent -by=subject"])("top %s shows no secret", async (flags) => {
-  const outputs = await cluster.recordTraffic(flags);
-  expect(Object.values(outputs).join()).toMatch(/busy|orders|22222222/);
-  expect(findSecrets(outputs)).toEqual({});
-});
+test.each(["-by=token", "-by=subject", "-agent -by=subject"])(
+  "top %s shows no secret",
+  async (flags) => {
+    const outputs = await cluster.recordTraffic(flags);
+    expect(Object.values(outputs).join()).toMatch(/busy|orders|22222222/);
+    expect(findSecrets(outputs)).toEqual({});
+  },
+);
 
 test("the metadata of an instance has no hash with which to test guesses", async () => {
   const { body } = await cluster.client.call("GET /v1/health/service/orders", undefined, "");

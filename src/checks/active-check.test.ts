@@ -220,6 +220,7 @@ async function tlsOf(fields: Partial<CheckDefinition>): Promise<readonly unknown
     secureAccepted: platform.network.secureAccepted.bind(platform.network),
     resolve: platform.network.resolve.bind(platform.network),
     interfaces: platform.network.interfaces.bind(platform.network),
+    isListening: platform.network.isListening.bind(platform.network),
     defaultInterface: platform.network.defaultInterface.bind(platform.network),
     sourceAddressFor: platform.network.sourceAddressFor.bind(platform.network),
     connect: (_remote: unknown, { tls }: { readonly tls?: TlsOptions }) => {

@@ -1,9 +1,14 @@
 /**
  * TCP check: passing if a connection, with `tcp_use_tls` also the TLS handshake, succeeds. Sends no
  * data.
+ *
+ * The default probe of `rollcall run` connects only until that succeeds, and then looks for the
+ * listening socket. Servers such as MariaDB block an address that keeps connecting without a login.
  */
 import { messageOf } from "../errors/index.ts";
 import { connectPermitted, parseDialAddress } from "../http-client/index.ts";
+import { LISTENING_OUTPUT, LISTENING_PROBE } from "../model/index.ts";
+import type { IpAddress } from "../platform/index.ts";
 import { startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 
@@ -11,6 +16,21 @@ export function startTcp(context: CheckContext): RunningCheck {
   const { platform, logger, checkId, definition, permitted } = context;
   const target = definition.TCP;
   const timeoutOutput = `dial tcp ${target}: i/o timeout`;
+  const isWrapperProbe = checkId.startsWith(`${definition.ServiceID}:run:`);
+  const looksForSocket = isWrapperProbe && definition.Name === LISTENING_PROBE;
+  const listening = {
+    status: "passing",
+    output: `${LISTENING_OUTPUT} ${target}: Success`,
+  } as const;
+  /** The address at which the agent has found the socket, after it had accepted a connection. */
+  let socket: IpAddress | undefined;
+
+  async function findSocket({ host, port }: IpAddress): Promise<IpAddress | undefined> {
+    for (const ip of await platform.network.resolve(host).catch(() => [])) {
+      if (await platform.network.isListening({ host: ip, port })) return { host: ip, port };
+    }
+    return undefined;
+  }
 
   function failed(message: string): CheckResult {
     const type = definition.TCPUseTLS ? "TCP+TLS" : "TCP";
@@ -21,6 +41,9 @@ export function startTcp(context: CheckContext): RunningCheck {
   async function run(signal: AbortSignal): Promise<CheckResult> {
     const parsed = parseDialAddress(target);
     if (parsed.kind === "invalid") return failed(parsed.message);
+    if (socket !== undefined && (await platform.network.isListening(socket))) return listening;
+
+    socket = undefined;
     try {
       const tls = definition.TCPUseTLS ? { tls: tlsOptionsOf(context) } : {};
       const stream = await connectPermitted(
@@ -34,6 +57,9 @@ export function startTcp(context: CheckContext): RunningCheck {
     } catch (error) {
       return failed(signal.aborted ? timeoutOutput : messageOf(error));
     }
+
+    if (looksForSocket) socket = await findSocket(parsed.address);
+    if (socket !== undefined) return listening;
     return { status: "passing", output: `TCP connect ${target}: Success` };
   }
 

@@ -87,7 +87,12 @@ export {
   withUnknownFieldsOf,
 } from "./schema/unknown-fields.ts";
 export * from "./reports/drain-notice.ts";
-export { isProcessCheck, STARTING_OUTPUT } from "./reports/run-reports.ts";
+export {
+  isProcessCheck,
+  LISTENING_OUTPUT,
+  LISTENING_PROBE,
+  STARTING_OUTPUT,
+} from "./reports/run-reports.ts";
 export * from "./reports/top.ts";
 export * from "./reports/usage-report.ts";
 export * from "./reports/verification.ts";

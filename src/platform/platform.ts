@@ -201,6 +201,11 @@ export interface Network {
    * loopback, and on Linux also interfaces that are down or have no carrier.
    */
   interfaces(): readonly NetworkInterface[];
+  /**
+   * Returns whether a socket of this machine listens at an IP address, without connecting to it.
+   * It is false if the system doesn't tell, as only Linux does, and for another network namespace.
+   */
+  isListening(address: IpAddress): Promise<boolean>;
   /** Returns the name of the interface of the preferred default route through an IPv4 gateway. */
   defaultInterface(): string | undefined;
   /**

@@ -7,8 +7,6 @@ import type { AppEnd, AppProcess, RunOptions } from "./run-options.ts";
 const COMMAND_INTERVAL_MS = 1000;
 /** A check's output can differ each time, and each new reason costs a write to the catalog. */
 const REASON_INTERVAL_MS = 10_000;
-/** After this time, a probe that an earlier wrapper has left shows the current app's health. */
-export const PROBE_FRESH_MS = 5000;
 
 /** The result of the agent's probes together, or of the check command. */
 export type Verdict = Readonly<{ health: RunningApp["health"]; reason?: string }>;
@@ -27,6 +25,10 @@ export class AppRun {
   hasPassed = false;
   failingMs = 0;
   command: Verdict;
+  /** Whether the last result of the probes was a pass, however long the agent has been silent. */
+  didProbesPass = false;
+  /** Whether the check command and a TTL have replaced the probe, which would keep connecting. */
+  isProbeDropped = false;
   readonly ended: Promise<AppEnd>;
   readonly #process: AppProcess;
   readonly #options: RunOptions;
@@ -86,6 +88,7 @@ export class AppRun {
   /** Takes note of the probes. It must be called about once a second, also without any. */
   observe(probes: Verdict): void {
     this.#probes = probes;
+    if (probes.health !== "unknown") this.didProbesPass = probes.health === "passing";
     this.#judge();
   }
 

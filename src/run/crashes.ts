@@ -16,7 +16,7 @@ export interface Crash {
 export const recentCrashes = (crashes: readonly Crash[], nowMs: number): readonly Crash[] =>
   crashes.filter(({ atMs }) => Math.abs(nowMs - atMs) < WINDOW_MS);
 
-/** Returns a text such as "The app exited with status 37 (4 times in 5 minutes)". */
+/** Returns the output of the process check after these crashes, if there are any. */
 export function describeCrashes(crashes: readonly Crash[]): string | undefined {
   const last = crashes.at(-1);
   return last && formatCrash(last.ending, crashes.length);

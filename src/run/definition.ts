@@ -1,4 +1,5 @@
 /** The service definition that a wrapper registers: the user's, with its checks and metadata. */
+import { LISTENING_PROBE } from "../model/index.ts";
 import { hostPort, type IpAddress } from "../platform/index.ts";
 import { runCheckId } from "../status/index.ts";
 import type { RunOptions } from "./run-options.ts";
@@ -19,15 +20,13 @@ export type Meta = Readonly<Record<string, string | undefined>>;
 
 export interface DefinitionParts {
   readonly meta: Meta;
-  /** The status of the process check, in case the agent doesn't have that check yet. */
-  readonly isPassing: boolean;
+  /** Whether the checks that the agent doesn't have yet start as passing. */
+  readonly isHealthy: boolean;
   /** An agent delays a check's new output by minutes, but it syncs new notes at once. */
   readonly notes: string;
   readonly hasProbes: boolean;
   /** It is undefined until the agent has been asked. */
   readonly nodeAddress: string | undefined;
-  /** The address to probe instead of the app's, if any. */
-  readonly standIn: IpAddress | undefined;
 }
 
 export const ownProbeId = (instanceId: string): string => `${runCheckId(instanceId)}:probe`;
@@ -38,6 +37,16 @@ export function probeIdsOf({ service, probe }: RunOptions): readonly string[] {
     ({ CheckID }, at) => CheckID || `${runCheckId(service.ID)}:check-${at + 1}`,
   );
   return probe === undefined ? given : [...given, ownProbeId(service.ID)];
+}
+
+/** Returns the check that tests an app at an address. */
+export function probeCheckOf(probe: NonNullable<RunOptions["probe"]>, address: IpAddress) {
+  const target =
+    typeof probe === "string"
+      ? { TCP: hostPort(address) }
+      : { HTTP: `http://${hostPort(address)}${probe.path}`, DisableRedirects: true };
+  const Name = probe === "listening" ? LISTENING_PROBE : "Probe";
+  return { Name, Interval: "1s", Timeout: "3s", ...target };
 }
 
 /** Returns the body of a registration. */
@@ -51,7 +60,6 @@ export function definitionOf(options: RunOptions, parts: DefinitionParts): objec
     CheckID: runCheckId(service.ID),
     Name: "Process",
     TTL: ids.length > 0 ? TTL_WITH_PROBE : WORKER_TTL,
-    Status: parts.isPassing ? "passing" : "critical",
     Notes: parts.notes,
   };
   const probes: object[] = (service.Checks ?? []).map((check, at) => ({
@@ -59,14 +67,8 @@ export function definitionOf(options: RunOptions, parts: DefinitionParts): objec
     CheckID: ids[at],
   }));
   if (probe !== undefined) {
-    const address = hostPort(
-      parts.standIn ?? { host: service.Address || parts.nodeAddress || "", port: service.Port },
-    );
-    const target =
-      probe.path === undefined
-        ? { TCP: address }
-        : { HTTP: `http://${address}${probe.path}`, DisableRedirects: true };
-    probes.push({ CheckID: ids.at(-1), Name: "Probe", Interval: "1s", Timeout: "3s", ...target });
+    const address = { host: service.Address || parts.nodeAddress || "", port: service.Port };
+    probes.push({ CheckID: ids.at(-1), ...probeCheckOf(probe, address) });
   }
 
   const published = Object.entries(parts.meta).map(([name, text]) => [name, text && shorten(text)]);
@@ -75,6 +77,7 @@ export function definitionOf(options: RunOptions, parts: DefinitionParts): objec
     Meta: { ...service.Meta, ...Object.fromEntries(published) },
     Checks: [processCheck, ...(parts.hasProbes ? probes : [])].map((check) => ({
       ...check,
+      ...(parts.isHealthy && { Status: "passing" }),
       DeregisterCriticalServiceAfter:
         (check as Record<string, unknown>)["DeregisterCriticalServiceAfter"] ||
         DeregisterCriticalServiceAfter,

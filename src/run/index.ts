@@ -1,3 +1,4 @@
+export { probeCheckOf } from "./definition.ts";
 export {
   RunError,
   type App,
@@ -7,3 +8,4 @@ export {
   type ServiceDefinition,
 } from "./run-options.ts";
 export { runService } from "./run-service.ts";
+export { runUnregistered } from "./run-unregistered.ts";

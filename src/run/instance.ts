@@ -1,26 +1,27 @@
 /**
  * The local side of an instance: starts, drains and stops its app, and derives the process check
  * from it. The agent runs the probes, so the instance's health outlives the wrapper's token.
+ * `phases.ts` draws the phases.
  */
 import { messageOf } from "../errors/index.ts";
 import { pause, waitAtMost } from "../platform/index.ts";
 import {
-  classifyProcessOutput,
   formatPrefixes,
   PLANNED_OUTPUTS,
+  processStateOf,
   RUN_META,
   type Settings,
 } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";
-import { AppRun, PASSING, type Verdict } from "./app-run.ts";
+import { AppRun, type Verdict } from "./app-run.ts";
 import { describeCrashes, isCrashLoop, recentCrashes, type Crash } from "./crashes.ts";
 import { probeIdsOf, type Meta } from "./definition.ts";
+import { INSTANCE_STEPS, Phases } from "./phases.ts";
 import { explainAddress, requireFreePort } from "./ports.ts";
 import { Registration, type Wanted } from "./registration.ts";
 import type { AppStatus } from "./rollout/messages.ts";
 import { RELAPSE_MS } from "./rollout/rules.ts";
 import type { AppEnd, AppProcess, RunOptions } from "./run-options.ts";
-import { StandIn } from "./stand-in.ts";
 import type { StateFile } from "./state-file.ts";
 
 /** How long the killed children of the previous app may still hold its port. */
@@ -30,6 +31,7 @@ const FIRST_NOTICE_MS = 5000;
 /** The exit codes by which shells and runtimes report SIGKILL and SIGTERM. */
 const [KILLED, TERMINATED] = [137, 143];
 const NO_SETTINGS_OUTPUT = "The app can't start, because it has no settings yet";
+const INTERRUPTED_OUTPUT = "The app was stopped during a rollout, while it was not healthy";
 const FOREGROUND_ADVICE =
   "A service must keep running in the foreground. If the app moves to the background, turn that off";
 
@@ -38,7 +40,7 @@ const ignore = (): void => {};
 interface Listener {
   /** Called when the app's status may have changed. */
   onChange(): void;
-  /** Called if the agent still had the instance from an earlier wrapper. */
+  /** Called if the agent still had the instance from a wrapper that took part in a rollout. */
   onLeftBehind(): void;
 }
 
@@ -51,19 +53,12 @@ export class Instance implements Disposable {
   readonly #createdAt: number;
   /** The crashes that led up to this wrapper's start. */
   readonly #crashes: readonly Crash[];
+  readonly #phase = new Phases(INSTANCE_STEPS, "waiting");
   /** The report of the last crash, until the app is healthy again. */
   #crashReport: string | undefined;
   #run: AppRun | undefined;
-  #standIn: StandIn | undefined;
   #launching: Promise<void> | undefined;
-  /** Why the instance stays out of discovery although its app may be healthy. */
-  #withdrawal: string | undefined;
-  #isDeregistered = false;
-  /**
-   * Whether the process check keeps passing after the app's end, so that only the probes decide. A
-   * wrapper that can't update the registration could otherwise never bring its app into discovery.
-   */
-  #isLeftToProbes = false;
+  #hasPredecessor = false;
   #meta: Meta;
   /** Why callers can't reach an app that has never passed; "" while that is being tested. */
   #addressProblem: string | undefined;
@@ -80,12 +75,13 @@ export class Instance implements Disposable {
     this.#crashReport = describeCrashes(this.#crashes);
     this.#meta = { [RUN_META.prefixes]: formatPrefixes(prefixes) || undefined };
 
-    this.#registration = new Registration(api, options, {
+    this.#registration = new Registration(api, file, options, {
       wanted: () => this.#wanted(),
       onProbes: (verdict) => this.#onProbes(verdict),
-      onLeftBehind: (output) => {
-        if (classifyProcessOutput(output) === "crashed") this.#crashReport ??= output;
-        listener.onLeftBehind();
+      onLeftBehind: (output, meta) => {
+        if (processStateOf(output) === "crashed") this.#crashReport ??= output;
+        this.#hasPredecessor = RUN_META.trying in meta || RUN_META.result in meta;
+        if (this.#hasPredecessor) listener.onLeftBehind();
       },
     });
   }
@@ -119,17 +115,6 @@ export class Instance implements Disposable {
     });
   }
 
-  /** Drains and stops the app if it runs. The instance stays critical until the next launch. */
-  async halt(): Promise<void> {
-    await this.#launching;
-    if (this.#run === undefined) return;
-
-    this.#isLeftToProbes = false;
-    await this.#stopApp(NO_SETTINGS_OUTPUT);
-    this.#run = undefined;
-    this.publish({ [RUN_META.version]: undefined });
-  }
-
   /**
    * Takes the instance out of discovery, drains it and stops the app. If the next wrapper might not
    * be able to register, a healthy instance stays registered, like a service without a wrapper.
@@ -148,8 +133,8 @@ export class Instance implements Disposable {
       run === undefined || ((run.hasPassed || isBlind) && run.health !== "failing");
 
     if (wasHealthy) await this.#leaveToProbesIfNeeded();
-    this.#isDeregistered = !isOnTrial && !this.#isLeftToProbes;
-    await this.#stopApp(PLANNED_OUTPUTS.stopping);
+    this.#withdraw(isOnTrial ? "stopping" : "deregistered");
+    await this.#stopApp();
 
     const end = run?.end;
     const wasKilled = end?.code === KILLED && run?.stopLevel !== "killed";
@@ -159,8 +144,8 @@ export class Instance implements Disposable {
       return { isOrderly: false, end };
     }
 
-    if (isOnTrial && !wasHealthy) {
-      this.#withdrawal = "The app was stopped during a rollout, while it was not healthy";
+    if (isOnTrial && !wasHealthy && !this.#isNewcomer) {
+      this.#withdraw("interrupted");
       await this.#registration.flush();
       return { isOrderly: false, end };
     }
@@ -193,11 +178,13 @@ export class Instance implements Disposable {
   }
 
   async #replaceApp(settings: Settings, saving: Promise<void> | undefined): Promise<void> {
-    const { app, probe, prefixes, signal, log } = this.#options;
+    const { app, prefixes, signal, log } = this.#options;
     const isRestart = this.#run !== undefined;
-    this.#isLeftToProbes = false;
     await saving;
-    if (isRestart) await this.#stopApp(PLANNED_OUTPUTS.restarting);
+    if (isRestart) {
+      this.#phase.enter("restarting");
+      await this.#stopApp();
+    }
 
     let process: AppProcess;
     try {
@@ -212,16 +199,29 @@ export class Instance implements Disposable {
     }
 
     this.#run = new AppRun(process, this.#options, () => this.#onChange());
-    this.#standIn = probe?.hasStandIn && new StandIn(this.#run, this.#file, this.#options);
-    this.#withdrawal = this.#addressProblem = undefined;
+    this.#phase.enter("running");
+    this.#addressProblem = undefined;
     this.#loggedHealth = "unknown";
+  }
+
+  /**
+   * Whether the instance has never been healthy. Its failure then says nothing about the settings,
+   * and must not hold up its peers.
+   */
+  get #isNewcomer(): boolean {
+    return this.#file.state.progress.good === undefined && !this.#hasPredecessor;
   }
 
   /** Whether the probes alone can show the health of the app, and have shown it to be healthy. */
   get #canLeaveToProbes(): boolean {
     const run = this.#run;
-    const isProbed = this.#hasProbes && this.#withdrawal === undefined;
-    return isProbed && run !== undefined && run.hasPassed && !run.hasCheckCommand;
+    const isProbed = this.#hasProbes && run?.isProbeDropped === false;
+    return this.#phase.is("running") && isProbed && run.hasPassed;
+  }
+
+  /** Ends the instance's time in lookups, unless it is left to its probes. */
+  #withdraw(phase: "stopping" | "deregistered" | "crashed" | "interrupted"): void {
+    if (!this.#phase.is("left-to-probes")) this.#phase.enter(phase);
   }
 
   async #leaveToProbesIfNeeded(): Promise<void> {
@@ -232,25 +232,23 @@ export class Instance implements Disposable {
 
     const advice = `If it won't start again, run: rollcall services deregister -id=${service.ID}`;
     log(`Warning: leaving the instance registered, so that it can return: ${problem}. ${advice}`);
-    this.#isLeftToProbes = true;
+    this.#phase.enter("left-to-probes");
   }
 
-  /** Leaves discovery, waits for callers to notice, and stops the app. */
-  async #stopApp(reason: string): Promise<void> {
+  /** Publishes the phase, waits for callers to notice, and stops the app. */
+  async #stopApp(): Promise<void> {
     const { platform, service, drainMs, log } = this.#options;
     const run = this.#run;
     // While the agent is out of reach, an earlier registration can list an app that never passed.
     const mayBeListed = run?.hasPassed === true || !this.#registration.isInSync;
     const hasCallers = service.Port > 0 && mayBeListed && run?.health !== "failing";
 
-    // An instance with a check command is never left to its probes, so an outage isn't known yet.
-    const mayBeCutOff = this.#isLeftToProbes || run?.hasCheckCommand === true;
+    // An instance without a probe is never left to its probes, so an outage isn't known yet.
+    const isCutOff = this.#phase.is("left-to-probes");
+    const mayBeCutOff = isCutOff || run?.isProbeDropped === true;
     using notices =
-      hasCallers && mayBeCutOff
-        ? this.#registration.announceDrain(this.#isLeftToProbes)
-        : undefined;
+      hasCallers && mayBeCutOff ? this.#registration.announceDrain(isCutOff) : undefined;
 
-    this.#withdrawal = reason;
     const announced = notices && pause(platform.clock, FIRST_NOTICE_MS, notices.firstSent);
     await Promise.all([this.#registration.flush(), announced]);
     if (run === undefined) return;
@@ -263,8 +261,10 @@ export class Instance implements Disposable {
   }
 
   async #deregister(): Promise<void> {
-    const isDone = this.#isLeftToProbes || (this.#isDeregistered && this.#registration.isInSync);
-    this.#isDeregistered = !this.#isLeftToProbes;
+    const isDone =
+      this.#phase.is("left-to-probes") ||
+      (this.#phase.is("deregistered") && this.#registration.isInSync);
+    this.#withdraw("deregistered");
     const saving = this.#file.update(this.#file.state.crashes.length > 0 ? { crashes: [] } : {});
     await Promise.all([saving, isDone || this.#registration.flush()]);
   }
@@ -273,32 +273,41 @@ export class Instance implements Disposable {
     const atMs = this.#options.platform.clock.wallMs();
     const crashes = [...recentCrashes(this.#crashes, atMs), { atMs, ranMs: ageMs, ending: text }];
 
-    this.#withdrawal = describeCrashes(crashes);
-    this.#isDeregistered = false;
+    this.#crashReport = describeCrashes(crashes);
+    this.#withdraw("crashed");
     await Promise.all([this.#file.update({ crashes }), this.#registration.flush()]);
   }
 
   #wanted(): Wanted | undefined {
-    if (this.#isDeregistered) return undefined;
+    const phase = this.#phase.current;
+    if (phase === "deregistered") return undefined;
 
     const run = this.#run;
-    const probed = this.#withdrawal === undefined && run?.end === undefined ? run : undefined;
-    const ageMs = run?.ageMs ?? 0;
-    const isLoop = !this.#withdrawal && isCrashLoop(this.#crashes, ageMs, this.#options.settleMs);
-    const crashes = isLoop ? describeCrashes(this.#crashes) : undefined;
+    const isActive = this.#phase.is("waiting", "running");
+    const isLoop = isActive && isCrashLoop(this.#crashes, run?.ageMs ?? 0, this.#options.settleMs);
     const meta = {
       ...this.#meta,
-      [RUN_META.crashes]: crashes,
+      ...(phase === "crashed" && this.#isNewcomer && { [RUN_META.trying]: undefined }),
+      [RUN_META.crashes]: isLoop ? describeCrashes(this.#crashes) : undefined,
       [RUN_META.unsaved]: this.#file.problem,
     };
+    const failure = {
+      waiting: this.#findFailure(),
+      running: this.#findFailure(),
+      restarting: PLANNED_OUTPUTS.restarting,
+      "left-to-probes": undefined,
+      stopping: PLANNED_OUTPUTS.stopping,
+      crashed: this.#crashReport,
+      interrupted: INTERRUPTED_OUTPUT,
+    }[phase];
+
+    const isProbed = phase === "left-to-probes" || (isActive && run?.end === undefined);
     const { trial, good } = this.#file.state.progress;
     const isUnproven = run?.hasPassed === false && trial?.hasPassed === false && good !== undefined;
-    const common = { meta, standIn: this.#standIn?.target, isUnproven };
-    if (this.#isLeftToProbes) return { ...common, failure: undefined, probed: run };
-    return { ...common, failure: this.#withdrawal ?? this.#findFailure(), probed };
+    return { meta, failure, isUnproven, probed: isProbed ? run : undefined };
   }
 
-  /** Returns the output of the process check, or undefined if it passes. */
+  /** Returns why an app that should be running isn't healthy, or undefined if it is. */
   #findFailure(): string | undefined {
     const { platform, timeoutMs } = this.#options;
     const run = this.#run;
@@ -313,14 +322,12 @@ export class Instance implements Disposable {
     return this.#addressProblem || (run.failingMs >= timeoutMs ? run.reason : starting);
   }
 
-  #onProbes(probes: Verdict): void {
+  #onProbes(verdict: Verdict): void {
     const run = this.#run as AppRun;
-    this.#standIn?.update(this.#registration.isInSync);
-    const verdict = this.#standIn?.judge(probes) ?? probes;
     // A worker that crashes a moment after each start would otherwise be passing most of the time.
     const isUnproven =
       !this.#hasProbes && this.#crashReport !== undefined && run.ageMs < this.#options.settleMs;
-    if (!isUnproven) run.observe(this.#hasProbes ? verdict : PASSING);
+    if (!isUnproven) run.observe(verdict);
 
     if (run.hasPassed) this.#crashReport = undefined;
     else if (run.failingMs >= RELAPSE_MS) void this.#testAddress(run);
@@ -352,9 +359,8 @@ export class Instance implements Disposable {
   #onChange(): void {
     const hasEndedByItself = this.#run?.end !== undefined && this.#run.stopLevel === "none";
     if (hasEndedByItself && this.#canLeaveToProbes && this.#registration.keepsPreviousToken) {
-      this.#isLeftToProbes = true;
+      this.#phase.enter("left-to-probes");
     }
-    this.#standIn?.update(this.#registration.isInSync);
     this.#registration.wake();
     this.#listener.onChange();
   }

@@ -1,9 +1,9 @@
 /** The requests by which a wrapper registers its instance. Each throws a `RunError` if it fails. */
 import type { Api } from "../api/index.ts";
 import type { HealthCheck } from "../model/index.ts";
-import { classifyProcessOutput, runCheckId } from "../status/index.ts";
+import { processStateOf, runCheckId } from "../status/index.ts";
 import { parseResponse, type AgentApi } from "./agent-api.ts";
-import { probeIdsOf } from "./definition.ts";
+import { probeIdsOf, type Meta } from "./definition.ts";
 import { LOOPBACK } from "./ports.ts";
 import type { RunOptions } from "./run-options.ts";
 
@@ -54,40 +54,34 @@ export class LocalAgent implements Disposable {
    * name, address and port, or one of the same service that has crashed.
    *
    * @param own the process check with this ID, if the agent has one
-   * @returns whether the agent has an instance with the ID, and the problem if it is another one
+   * @returns the metadata that an earlier wrapper has left, or the problem if the ID is taken
    */
   async inspectId(
     own: HealthCheck | undefined,
     token: string,
-  ): Promise<{ isRegistered: boolean; conflict?: string }> {
+  ): Promise<{ leftMeta?: Meta; conflict?: string }> {
     const { ID, Name, Address, Port } = this.#options.service;
     const response = await this.#as(token).request("GET /v1/agent/service/:service", {
       path: ID,
       isVisit: true,
     });
-    if (response.status === 404) return { isRegistered: false };
+    if (response.status === 404) return {};
 
     const other = parseResponse(response);
-    const hasCrashed = own !== undefined && classifyProcessOutput(own.Output) === "crashed";
+    const hasCrashed = own !== undefined && processStateOf(own.Output) === "crashed";
     const isSamePlace = other.Address === Address && other.Port === Port;
     if (other.Service !== Name || !(isSamePlace || hasCrashed)) {
       const advice = `Set -id, or run: rollcall services deregister -id=${ID}`;
-      return {
-        isRegistered: true,
-        conflict: `the ID ${ID} belongs to another instance. ${advice}`,
-      };
+      return { conflict: `the ID ${ID} belongs to another instance. ${advice}` };
     }
 
     // Two apps can't listen on one port, but two workers can run side by side.
     const isWorker = Port === 0 && probeIdsOf(this.#options).length === 0;
     if (isWorker && own?.Status === "passing") {
       const owner = "a worker that is running, or was killed in the last 30 seconds";
-      return {
-        isRegistered: true,
-        conflict: `the ID ${ID} belongs to ${owner}. Give each worker its own -id`,
-      };
+      return { conflict: `the ID ${ID} belongs to ${owner}. Give each worker its own -id` };
     }
-    return { isRegistered: true };
+    return { leftMeta: other.Meta ?? {} };
   }
 
   /** Resolves if the servers have a leader and know the token. The agent's cache can't tell. */
@@ -114,6 +108,11 @@ export class LocalAgent implements Disposable {
     const body = JSON.stringify({ Status, Output: failure ?? "" });
     const path = runCheckId(this.#options.service.ID);
     await this.#as(token).request("PUT /v1/agent/check/update/:check", { path, body });
+  }
+
+  async enableMaintenance(reason: string, token: string): Promise<void> {
+    const request = { path: this.#options.service.ID, query: { enable: "true", reason } };
+    await this.#as(token).request("PUT /v1/agent/service/maintenance/:service", request);
   }
 
   /** Announces by gossip that the instance is about to stop. A Consul agent ignores the request. */

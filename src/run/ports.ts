@@ -45,6 +45,10 @@ export async function explainAddress(
   if (!(await isListening(options, local))) return undefined;
   if (await isListening(options, listed)) return undefined;
 
+  const isOwn = options.platform.network.interfaces().some(({ address }) => address === host);
+  if (!isOwn && options.service.Address === "") {
+    return `Callers connect to the agent's ${host}, which is not an address of the app's machine. Set -address, or use -no-register`;
+  }
   const fact = `The app listens on localhost, but not on ${hostPort(listed)}, where callers connect`;
   return `${fact}. Make it listen on all interfaces, or set -address`;
 }

@@ -4,20 +4,29 @@
  * for the agent for more than a moment, so an agent that is down never holds up the app.
  */
 import { messageOf } from "../errors/index.ts";
-import { DRAIN_NOTICE_MS, type HealthCheck } from "../model/index.ts";
-import { alignedDelayMs, pause, waitAtMost, type IpAddress } from "../platform/index.ts";
-import { runCheckId } from "../status/index.ts";
+import {
+  DRAIN_NOTICE_MS,
+  LISTENING_OUTPUT,
+  SERVICE_MAINTENANCE_PREFIX,
+  type HealthCheck,
+} from "../model/index.ts";
+import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
+import { PLANNED_OUTPUTS, runCheckId } from "../status/index.ts";
 import type { AgentApi } from "./agent-api.ts";
-import { PASSING, PROBE_FRESH_MS, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
+import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
 import { definitionOf, ownProbeId, probeIdsOf, type Meta } from "./definition.ts";
 import { LocalAgent } from "./local-agent.ts";
+import { Phases, REGISTRATION_STEPS } from "./phases.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
+import type { StateFile } from "./state-file.ts";
 import { Warning } from "./warning.ts";
 
 const INTERVAL_MS = 1000;
 /** The interval while the app starts, which shortens the time that it is out of discovery. */
 const STARTUP_INTERVAL_MS = 250;
-/** How often a worker renews its process check. */
+/** After this time, a probe that an earlier wrapper has left shows the current app's health. */
+const PROBE_FRESH_MS = 5000;
+/** How often an instance without probes renews its process check. */
 const RENEWAL_MS = 10_000;
 /** How long a drain or an exit waits for the agent to learn of it. */
 const FLUSH_MS = 3000;
@@ -37,8 +46,6 @@ export interface Wanted {
   readonly meta: Meta;
   /** The run that the probes test, or undefined if there should be none. */
   readonly probed: AppRun | undefined;
-  /** The address to probe instead of the app's, if any. */
-  readonly standIn: IpAddress | undefined;
   /** Whether the app has yet to pass with new settings, and has earlier ones to return to. */
   readonly isUnproven: boolean;
 }
@@ -49,7 +56,7 @@ export interface Registrant {
   /** Receives the result of the probes of the wanted run, after each read. */
   onProbes(verdict: Verdict): void;
   /** Called if the agent still had the instance, with the output of its process check. */
-  onLeftBehind(output: string): void;
+  onLeftBehind(output: string, meta: Meta): void;
 }
 
 export class Registration implements Disposable {
@@ -63,27 +70,25 @@ export class Registration implements Disposable {
   readonly #agent: LocalAgent;
   readonly #options: RunOptions;
   readonly #registrant: Registrant;
-  readonly #probeIds: readonly string[];
+  readonly #file: StateFile;
+  readonly #phase = new Phases(REGISTRATION_STEPS, "new");
   readonly #warning: Warning;
   readonly #tokenWarning: Warning;
   #isDisposed = false;
   #wake = new AbortController();
   #waiters: (() => void)[] = [];
-  /** Whether the agent's instance with this ID is known to be this one. */
-  #isOwner = false;
-  #hasRegistered = false;
   /** The token and the definition of the last registration, without the process check's status. */
   #sent = "";
   #renewedAt = -Infinity;
   /** The run that the agent's probes test. */
   #probed: AppRun | undefined;
 
-  constructor(api: AgentApi, options: RunOptions, registrant: Registrant) {
+  constructor(api: AgentApi, file: StateFile, options: RunOptions, registrant: Registrant) {
     this.#api = api;
     this.#agent = new LocalAgent(api, options);
     this.#options = options;
     this.#registrant = registrant;
-    this.#probeIds = probeIdsOf(options);
+    this.#file = file;
     this.#warning = new Warning(options.log);
     this.#tokenWarning = new Warning(options.log);
     void this.#keepSyncing();
@@ -216,17 +221,24 @@ export class Registration implements Disposable {
   async #repair(checks: readonly HealthCheck[], token: string): Promise<boolean> {
     const { service, platform } = this.#options;
     const own = checks.find(({ CheckID }) => CheckID === runCheckId(service.ID));
-    if (own === undefined || !this.#isOwner) {
+    if (own === undefined || this.#phase.is("new", "displaced")) {
       if (!this.#isOnTest(token)) this.#report([]);
       await this.#takeOver(own, token);
     }
-    if (own !== undefined) {
+    if (own !== undefined && own.Node !== this.node) {
       this.node = own.Node;
-      this.nodeAddress ??= await this.#agent.readNodeAddress(own.Node, token);
+      this.nodeAddress = undefined;
     }
 
     // An agent responds to another service's token with no checks, and not with an error.
-    const stale = own === undefined && this.#isOnTest(token) ? [] : this.#report(checks);
+    const isBlind = own === undefined && this.#isOnTest(token);
+    if (!isBlind) {
+      if (this.node !== "") {
+        this.nodeAddress ??= await this.#agent.readNodeAddress(this.node, token);
+      }
+      await this.#followMaintenance(checks, token);
+    }
+    const stale = isBlind ? [] : this.#report(checks);
     const wanted = this.#registrant.wanted();
     if (wanted === undefined) {
       if (own !== undefined) await this.#agent.deregister(token);
@@ -235,11 +247,14 @@ export class Registration implements Disposable {
 
     // The process check fails before the probes are removed, and passes only once they exist, so
     // that an instance without probes is never passing.
-    const { failure, meta, probed, standIn } = wanted;
-    const isProbeMissing = this.#probesAmong(checks).length < this.#probeIds.length;
+    const { meta, probed } = wanted;
+    const awaitsMaintenance = own === undefined && this.#file.state.maintenance !== undefined;
+    const failure = wanted.failure ?? (awaitsMaintenance ? PLANNED_OUTPUTS.starting : undefined);
+    const options = this.#optionsFor(probed);
+    const probeCount = probeIdsOf(options).length;
+    const isProbeMissing = this.#probesAmong(checks, probed).length < probeCount;
     const mayUpdate = own !== undefined && (failure !== undefined || !isProbeMissing);
-    const isRenewalDue =
-      this.#probeIds.length === 0 && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
+    const isRenewalDue = probeCount === 0 && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
     const isSame = own?.Status === (failure === undefined ? "passing" : "critical");
     if (mayUpdate && (!isSame || own.Output !== (failure ?? "") || isRenewalDue)) {
       await this.#agent.updateProcessCheck(failure, token);
@@ -251,8 +266,8 @@ export class Registration implements Disposable {
     const hasProbes = probed !== undefined && this.nodeAddress !== undefined;
     const lacksProbe = hasProbes && isProbeMissing;
     const notes = own === undefined ? "" : (failure ?? "");
-    const parts = { meta, notes, hasProbes, nodeAddress: this.nodeAddress, standIn };
-    const identity = JSON.stringify([token, parts]);
+    const parts = { meta, notes, hasProbes, nodeAddress: this.nodeAddress };
+    const identity = JSON.stringify([token, parts, probeCount]);
     if (own !== undefined && !lacksProbe && stale.length === 0 && identity === this.#sent) {
       return false;
     }
@@ -260,19 +275,47 @@ export class Registration implements Disposable {
     // A request that times out can still take effect. That of a token on test must not be repeated
     // with the old token, or a bad token file would register the instance every second.
     if (!this.#isOnTest(token)) this.#sent = "";
-    this.#hasRegistered = true;
-    const isPassing = failure === undefined && hasProbes === this.#probeIds.length > 0;
-    await this.#agent.register(definitionOf(this.#options, { ...parts, isPassing }), token);
+    this.#phase.enter("registered");
+    const isProven = probeCount === 0 || (hasProbes && probed.didProbesPass && !probed.end);
+    const isHealthy = failure === undefined && isProven;
+    await this.#agent.register(definitionOf(options, { ...parts, isHealthy }), token);
     this.#sent = identity;
     return true;
   }
 
   async #takeOver(own: HealthCheck | undefined, token: string): Promise<void> {
-    const { isRegistered, conflict } = await this.#agent.inspectId(own, token);
-    this.#isOwner = conflict === undefined;
-    if (conflict !== undefined) throw new RunError(conflict);
+    const { leftMeta, conflict } = await this.#agent.inspectId(own, token);
+    const isNew = this.#phase.is("new");
+    if (conflict !== undefined) {
+      if (!isNew) this.#phase.enter("displaced");
+      throw new RunError(conflict);
+    }
 
-    if (isRegistered && !this.#hasRegistered) this.#registrant.onLeftBehind(own?.Output ?? "");
+    if (isNew) this.#phase.enter("claimed");
+    if (this.#phase.is("displaced")) this.#phase.enter("registered");
+    if (isNew && leftMeta !== undefined) this.#registrant.onLeftBehind(own?.Output ?? "", leftMeta);
+  }
+
+  /**
+   * Saves an operator's maintenance, which would otherwise end with the registration, and restores
+   * it. If the agent still has the instance, but not its maintenance, an operator has ended that.
+   */
+  async #followMaintenance(checks: readonly HealthCheck[], token: string): Promise<void> {
+    const saved = this.#file.state.maintenance;
+    const id = SERVICE_MAINTENANCE_PREFIX + this.#options.service.ID;
+    const isLost = checks.length === 0;
+    let reason = isLost ? saved?.reason : checks.find(({ CheckID }) => CheckID === id)?.Notes;
+    if (reason === undefined && saved?.isLost === true) {
+      reason = saved.reason;
+      await this.#agent.enableMaintenance(reason, token);
+      const command = `rollcall maint -disable -service=${this.#options.service.ID}`;
+      this.#options.log(`The instance is still in maintenance. To end that, run: ${command}`);
+    }
+
+    const maintenance = reason === undefined ? undefined : { reason, isLost };
+    if (JSON.stringify(maintenance) !== JSON.stringify(saved)) {
+      await this.#file.update({ maintenance });
+    }
   }
 
   /**
@@ -284,19 +327,39 @@ export class Registration implements Disposable {
   #report(checks: readonly HealthCheck[]): readonly HealthCheck[] {
     const { probed: run, isUnproven } = this.#registrant.wanted() ?? {};
     const isFresh = run !== undefined && (run === this.#probed || run.ageMs >= PROBE_FRESH_MS);
-    const probes = isFresh ? this.#probesAmong(checks) : [];
-    if (run !== undefined) {
+    const probes = isFresh ? this.#probesAmong(checks, run) : [];
+    if (run !== undefined && this.#shouldDropProbe(run, probes)) {
+      run.isProbeDropped = true;
+      probes.length = 0;
+    } else if (run !== undefined) {
       const strictId = isUnproven ? ownProbeId(this.#options.service.ID) : undefined;
-      this.#registrant.onProbes(verdictOf(probes, this.#probeIds.length, strictId));
+      const expectedCount = probeIdsOf(this.#optionsFor(run)).length;
+      this.#registrant.onProbes(verdictOf(probes, expectedCount, strictId));
     }
 
     const prefix = `${runCheckId(this.#options.service.ID)}:`;
-    const isProbe = (id: string) => id.startsWith(prefix) || this.#probeIds.includes(id);
+    const ids = probeIdsOf(this.#options);
+    const isProbe = (id: string) => id.startsWith(prefix) || ids.includes(id);
     return checks.filter((check) => isProbe(check.CheckID) && !probes.includes(check));
   }
 
-  #probesAmong(checks: readonly HealthCheck[]): readonly HealthCheck[] {
-    return checks.filter(({ CheckID }) => this.#probeIds.includes(CheckID));
+  /**
+   * An agent that can't see the app's socket keeps connecting, which harms some databases. With a
+   * check command, its first connection suffices, because that shows that callers can reach the
+   * app.
+   */
+  #shouldDropProbe(run: AppRun, [probe]: readonly HealthCheck[]): boolean {
+    const mayDrop = this.#options.probe === "listening" && run.hasCheckCommand && !run.hasPassed;
+    return mayDrop && probe?.Status === "passing" && !probe.Output.startsWith(LISTENING_OUTPUT);
+  }
+
+  #optionsFor(run: AppRun | undefined): RunOptions {
+    return run?.isProbeDropped === true ? { ...this.#options, probe: undefined } : this.#options;
+  }
+
+  #probesAmong(checks: readonly HealthCheck[], run: AppRun | undefined): HealthCheck[] {
+    const ids = probeIdsOf(this.#optionsFor(run));
+    return checks.filter(({ CheckID }) => ids.includes(CheckID));
   }
 }
 

@@ -9,11 +9,10 @@ export interface RunOptions extends Timings {
   readonly service: ServiceDefinition;
   /**
    * The check that the agent runs every second at the address that callers get, beside those of
-   * `service`. With a `path`, that must return 2xx; otherwise a connection suffices. It is
-   * undefined for none. With `hasStandIn`, the app has a check command, and the probe moves to a
-   * `StandIn` once it has passed.
+   * `service`. It requests a path, connects (`tcp`), or looks for the socket where it can
+   * (`listening`). It is undefined for none.
    */
-  readonly probe: Readonly<{ path: string | undefined; hasStandIn?: true }> | undefined;
+  readonly probe: Readonly<{ path: string }> | "tcp" | "listening" | undefined;
   /**
    * The address at which this process would reach the app's port, which must be free before the app
    * starts. It is undefined if the app has no port, or inherits its socket.

@@ -26,8 +26,6 @@ export interface SavedState {
   readonly origin?: Origin | undefined;
   /** It is set while an operator keeps the instance in maintenance. */
   readonly maintenance?: Readonly<{ reason: string; isLost: boolean }> | undefined;
-  /** The port of the last `StandIn`. */
-  readonly standInPort?: number | undefined;
 }
 
 type Stored = SavedState & Readonly<{ format: number; prefixes: string }>;

@@ -11,11 +11,11 @@ export { UNREACHABLE_RUNBOOK } from "./link-topics.ts";
 export * from "./member-faults.ts";
 export {
   byExplanation,
-  classifyProcessOutput,
   formatCrash,
   isPlannedCheck,
   PLANNED_MAX_MS,
   PLANNED_OUTPUTS,
+  processStateOf,
   runCheckId,
 } from "./process-checks.ts";
 export * from "./read-facts.ts";

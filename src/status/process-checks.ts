@@ -4,12 +4,21 @@ import type { FailingCheck } from "@rollcall/client";
 /** Returns the ID of the process check, which the wrapper updates. */
 export const runCheckId = (instanceId: string): string => `${instanceId}:run`;
 
+/**
+ * The word with which the output of a critical process check begins, in brackets. The sentence
+ * after it is for people. An app that starts again after a crash stays `crashed` until it is
+ * healthy.
+ */
+const STATE_WORD = /^\[(starting|restarting|stopping|crashed)\] /;
+
 /** The outputs of a critical process check that report no fault. */
 export const PLANNED_OUTPUTS = {
-  starting: "The app is starting",
-  restarting: "Restarting with other settings",
-  stopping: "The app is stopping",
+  starting: "[starting] The app is starting",
+  restarting: "[restarting] Restarting with other settings",
+  stopping: "[stopping] The app is stopping",
 } as const;
+
+type ProcessState = keyof typeof PLANNED_OUTPUTS | "crashed" | "lost" | "failing";
 
 /** The longest restart that is no problem. A killed wrapper never reports the end of one. */
 export const PLANNED_MAX_MS = 180_000;
@@ -17,29 +26,24 @@ export const PLANNED_MAX_MS = 180_000;
 /** `RUN_META.crashes`. It is defined here, so the UI's first page needs no code for rollouts. */
 export const CRASHES_META = "run-crashes";
 
-const CRASH_COUNT = / \((?:once|\d+ times) in 5 minutes\)$/;
-
 /**
- * Returns a text such as "The app exited with status 37 (4 times in 5 minutes)".
+ * Returns a text such as "[crashed] The app exited with status 37 (4 times in 5 minutes)".
  *
  * @param ending how the app has ended, such as "exited with status 37"
  */
 export const formatCrash = (ending: string, count: number): string =>
-  `The app ${ending} (${count === 1 ? "once" : `${count} times`} in 5 minutes)`;
+  `[crashed] The app ${ending} (${count === 1 ? "once" : `${count} times`} in 5 minutes)`;
 
 /**
- * Classifies the output of a critical process check. An app that starts again after a crash stays
- * `crashed` until it is healthy. `lost` is a worker whose wrapper has stopped updating the check,
- * and `failing` is any other reason, such as a failing check command.
+ * Returns the state that a critical process check publishes. It is `lost` if the wrapper has
+ * stopped updating the check, and `failing` without a word, as for a failing check command.
  */
-export function classifyProcessOutput(
-  output: string,
-): keyof typeof PLANNED_OUTPUTS | "crashed" | "lost" | "failing" {
-  const planned = Object.entries(PLANNED_OUTPUTS).find(([, text]) => text === output);
-  if (planned !== undefined) return planned[0] as keyof typeof PLANNED_OUTPUTS;
+export function processStateOf(output: string): ProcessState {
   if (output.startsWith("TTL expired")) return "lost";
-  return output.startsWith("The app ") && CRASH_COUNT.test(output) ? "crashed" : "failing";
+  return (STATE_WORD.exec(output)?.[1] as ProcessState | undefined) ?? "failing";
 }
+
+export const withoutStateWord = (output: string): string => output.replace(STATE_WORD, "");
 
 type Check = Pick<FailingCheck, "Node" | "CheckID" | "Status" | "ServiceID" | "Output">;
 
@@ -48,14 +52,14 @@ export const isProcessCheck = ({ CheckID, ServiceID }: Check): boolean =>
 
 /** Whether a check reports that its app is starting, restarting or stopping. */
 export const isPlannedCheck = (check: Check): boolean =>
-  isProcessCheck(check) && classifyProcessOutput(check.Output ?? "") in PLANNED_OUTPUTS;
+  isProcessCheck(check) && processStateOf(check.Output ?? "") in PLANNED_OUTPUTS;
 
 /**
  * Whether a text says only how an app has ended, so that it can't contain a secret. A colon would
  * introduce a quoted error.
  */
 export const isPlainCrash = (text: string): boolean =>
-  classifyProcessOutput(text) === "crashed" && !text.includes(":");
+  processStateOf(text) === "crashed" && !text.includes(":");
 
 /**
  * Returns checks in the order in which they explain a failure: the faults that wrappers report,

@@ -1,6 +1,6 @@
 /** Reads the state of a rollout from the metadata and the checks of a service's instances. */
 import type { CheckServiceNode } from "@rollcall/client";
-import { classifyProcessOutput, runCheckId } from "./process-checks.ts";
+import { processStateOf, runCheckId } from "./process-checks.ts";
 import {
   classifyProblem,
   formatPrefixes,
@@ -121,7 +121,7 @@ function reportOf({ Node, Service, Checks }: CheckServiceNode, revision: string 
 
   const critical = (Checks ?? []).filter(({ Status }) => Status === "critical");
   const output = critical.find(({ CheckID }) => CheckID === runCheckId(Service.ID))?.Output;
-  const process = classifyProcessOutput(output ?? "");
+  const process = processStateOf(output ?? "");
   const isLost = process === "lost" || critical.some(isUnreachable);
   const hasRevision =
     result !== undefined || (trying !== undefined && trying.revision === revision);

@@ -308,12 +308,13 @@ function reasonsOf({ Name, Crashes }: ServiceState, cause: FailingCheck | undefi
   const isWrapperFault = cause !== undefined && isProcessCheck(cause) && !isPlannedCheck(cause);
   if (Crashes && !isWrapperFault && !(cause && isUnreachable(cause))) {
     const reason = outputLine(Crashes);
-    return { reason, reasonWithoutOutput: isPlainCrash(reason) ? reason : "Check: Process" };
+    return { reason, reasonWithoutOutput: isPlainCrash(Crashes) ? reason : "Check: Process" };
   }
   if (cause === undefined) return { reason: "", reasonWithoutOutput: "" };
 
   const reason = causeText(cause, Name);
-  const isPlain = isPlannedCheck(cause) || (isProcessCheck(cause) && isPlainCrash(reason));
+  const isPlain =
+    isPlannedCheck(cause) || (isProcessCheck(cause) && isPlainCrash(cause.Output ?? ""));
   const withoutOutput = { ...cause, Name: `Check: ${cause.Name}`, Output: "" };
   return { reason, reasonWithoutOutput: isPlain ? reason : causeText(withoutOutput, Name) };
 }

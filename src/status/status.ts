@@ -1,6 +1,6 @@
 /** The status of checks, instances and services, worst first. */
 import type { FailingCheck, HealthCheck } from "@rollcall/client";
-import { isProcessCheck } from "./process-checks.ts";
+import { isProcessCheck, withoutStateWord } from "./process-checks.ts";
 
 /** No check is `restarting`. `currentOverview` puts it in place of a planned `critical`. */
 export const STATUSES = [
@@ -77,7 +77,7 @@ const OUTPUT_MAX_CHARS = 500;
  * first.
  */
 export function outputLine(output: string): string {
-  const text = output.slice(0, OUTPUT_MAX_CHARS).trim();
+  const text = withoutStateWord(output.slice(0, OUTPUT_MAX_CHARS)).trim();
   const rule = OUTPUTS.find(([pattern]) => pattern.test(text));
   return rule ? text.replace(...rule).replaceAll(/\s+/g, " ") : (text.split("\n")[0] ?? "");
 }

@@ -42,6 +42,7 @@ import {
 } from "./refusals.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
+import { ReturningInstances } from "./returning-instances.ts";
 import { SyncSchedule } from "./sync-schedule.ts";
 import {
   findOutdated,
@@ -75,6 +76,8 @@ export class AntiEntropy implements Disposable {
   #queued: Promise<boolean> | undefined;
   /** The services that leave the catalog when their timer fires, unless they have recovered. */
   readonly #recoveryTimers = new Map<string, Disposable>();
+  /** It is set by the first comparison. */
+  #returning: ReturningInstances | undefined;
   #isNodeInSync = false;
   /** Removals that the servers refused: the next full sync retries them with the same tokens. */
   readonly #refusedRemovals: { readonly service: Removals; readonly check: Removals } = {
@@ -199,6 +202,7 @@ export class AntiEntropy implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#schedule[Symbol.dispose]();
+    this.#returning?.[Symbol.dispose]();
     for (const timer of this.#recoveryTimers.values()) timer[Symbol.dispose]();
   }
 
@@ -290,6 +294,11 @@ export class AntiEntropy implements Disposable {
     this.#isNodeInSync = remoteNode !== null && sameNode(remoteNode.Node, node());
     if (this.#isNodeInSync) this.#isNodeRefused = false;
     this.#options.onCatalogChecks(checks.value.HealthChecks);
+    this.#returning ??= new ReturningInstances(
+      { state, clock: platform.clock },
+      this.#isClosed ? [] : checks.value.HealthChecks,
+      () => void this.syncChanges(),
+    );
     const { service, check } = this.#refusedRemovals;
     await markServices(platform.scheduler, state, remoteNode?.Services ?? {}, service);
     await markChecks(platform.scheduler, state, checks.value.HealthChecks, check);
@@ -371,8 +380,17 @@ export class AntiEntropy implements Disposable {
     ids: Iterable<string> = marked.keys(),
   ): Promise<void> {
     return runInBatches(this.#options.platform.scheduler, [...ids], async (id) => {
-      if (!this.#isClosed && marked.has(id)) await syncOne(id);
+      if (!this.#isClosed && marked.has(id) && !this.#isWithheld(marked, id)) await syncOne(id);
     });
+  }
+
+  /** Whether a marked service or check belongs to an instance that its wrapper is bringing back. */
+  #isWithheld(marked: ReadonlySet<string> | Removals, id: string): boolean {
+    const { checks, unsyncedChecks, removedChecks } = this.#options.state;
+    let serviceId: string | undefined = id;
+    if (marked === unsyncedChecks) serviceId = checks.get(id)?.check.ServiceID;
+    if (marked === removedChecks) serviceId = removedChecks.get(id)?.serviceId;
+    return this.#returning?.isAwaited(serviceId ?? "") ?? false;
   }
 
   /** Returns whether the catalog does not have the record any more. */

@@ -18,18 +18,18 @@ async function define(line: string, file?: string) {
   return instanceDefinitionFrom(context);
 }
 
-const TCP = { path: undefined };
 const { hostname } = simPlatform({ seed: 1 }).host;
 
 test.each([
-  ["-port=80", "web-80", TCP, "127.0.0.1"],
+  ["-port=80", "web-80", "listening", "127.0.0.1"],
+  ["-port=80 -check=tcp", "web-80", "tcp", "127.0.0.1"],
   ["-port=80 -id=one -check=/up", "one", { path: "/up" }, "127.0.0.1"],
-  ["-port=80 -address=10.0.0.5", "web-10.0.0.5-80", TCP, "10.0.0.5"],
-  ["-port=80 -address=127.0.0.9", "web-127.0.0.9-80", TCP, "127.0.0.9"],
-  ["-port=80 -address={{GetPrivateIP}}", "web-10.0.0.5-80", TCP, "10.0.0.5"],
+  ["-port=80 -address=10.0.0.5", "web-10.0.0.5-80", "listening", "10.0.0.5"],
+  ["-port=80 -address=127.0.0.9", "web-127.0.0.9-80", "listening", "127.0.0.9"],
+  ["-port=80 -address={{GetPrivateIP}}", "web-10.0.0.5-80", "listening", "10.0.0.5"],
   ["-port=80 -address=10.9.0.1 -check=/", "web-10.9.0.1-80", { path: "/" }, "127.0.0.1"],
-  ["-port=80 -address=10.9.0.1 -check-command=true", "web-10.9.0.1-80", TCP, "127.0.0.1"],
-  ["-port=80 -address=unresolved.test", "web-unresolved.test-80", TCP, "127.0.0.1"],
+  ["-port=80 -address=10.9.0.1 -check-command=true", "web-10.9.0.1-80", "listening", "127.0.0.1"],
+  ["-port=80 -address=unresolved.test", "web-unresolved.test-80", "listening", "127.0.0.1"],
   ["-check-command=true", `web-${hostname}`, undefined, undefined],
 ])("%s defines the instance %s", async (line, ID, probe, localHost) => {
   expect(await define(`-name=web ${line}`)).toMatchObject({ service: { ID }, probe, localHost });
@@ -61,7 +61,7 @@ test("flags override a file", async () => {
 });
 
 test.each([
-  ["-port=80", { TCP: "127.0.0.1:80" }],
+  ["-port=80", { Name: "Listening", TCP: "127.0.0.1:80" }],
   ["-port=80 -check=/up", { HTTP: "http://127.0.0.1:80/up" }],
 ])("an app behind a sidecar is checked on loopback with %s", async (line, check) => {
   const file = 'service { name = "web" id = "one" connect { sidecar_service {} } }';
@@ -69,14 +69,6 @@ test.each([
     service: { ID: "one", Checks: [check], Connect: { SidecarService: {} } },
     probe: undefined,
   });
-});
-
-test.each([
-  ["-check-command=true", true],
-  ["-check-command=true -check=tcp", undefined],
-  ["-tag=a", undefined],
-])("with %s, the probe has a stand-in: %s", async (line, expected) => {
-  expect((await define(`-name=db -port=80 ${line}`)).probe?.hasStandIn).toBe(expected);
 });
 
 test.each(["", 'services = [{ name = "a" }, { name = "b" }]'])("refuses the file %j", (file) =>

@@ -1,7 +1,7 @@
 /** Derives an instance's registration and its probe from the flags of `rollcall run`. */
 import { messageOf } from "../../errors/index.ts";
-import { hostPort, pause, type Platform } from "../../platform/index.ts";
-import type { RunOptions, ServiceDefinition } from "../../run/index.ts";
+import { pause, type Platform } from "../../platform/index.ts";
+import { probeCheckOf, type RunOptions, type ServiceDefinition } from "../../run/index.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import {
   checkPathFrom,
@@ -32,6 +32,8 @@ export async function instanceDefinitionFrom(context: CommandContext): Promise<I
   const { flags, platform } = context;
   const file = flags.has("service") ? await readDefinition(context) : {};
   const service = await serviceFrom(file, context);
+  if (flags.bool("no-register")) return { service, probe: undefined, localHost: undefined };
+
   const path = checkPathFrom(flags);
   const { Address, Port, Checks = [] } = service;
   if (Port === 0) {
@@ -50,25 +52,16 @@ export async function instanceDefinitionFrom(context: CommandContext): Promise<I
   const localHost = isOwn === true ? Address : LOOPBACK;
   if (Checks.length > 0 && !flags.has("check")) return { service, probe: undefined, localHost };
 
+  const tcp = flags.has("check") ? "tcp" : "listening";
+  const probe = path === undefined ? tcp : { path };
   const sidecar = file.Connect?.SidecarService;
-  if (sidecar === undefined || Address !== "") {
-    const hasStandIn = flags.has("check-command") && !flags.has("check");
-    return { service, probe: { path, ...(hasStandIn && { hasStandIn }) }, localHost };
-  }
+  if (sidecar === undefined || Address !== "") return { service, probe, localHost };
 
   // Callers reach this app through its sidecar, so it may listen only on loopback.
-  const target = hostPort({
+  const check = probeCheckOf(probe, {
     host: sidecar.Proxy?.LocalServiceAddress || LOOPBACK,
     port: sidecar.Proxy?.LocalServicePort || Port,
   });
-  const check = {
-    Name: "Probe",
-    Interval: "1s",
-    Timeout: "3s",
-    ...(path === undefined
-      ? { TCP: target }
-      : { HTTP: `http://${target}${path}`, DisableRedirects: true }),
-  };
   return { service: { ...service, Checks: [...Checks, check] }, probe: undefined, localHost };
 }
 
@@ -77,7 +70,7 @@ async function serviceFrom(
   context: CommandContext,
 ): Promise<ServiceDefinition> {
   const { flags, platform } = context;
-  const Name = flags.text("name") || file.Name;
+  const Name = flags.text("name") || file.Name || (flags.bool("no-register") ? "app" : "");
   if (!Name) throw new Failure("Error: pass -name, or a -service file that has a name");
 
   const Port = flags.has("port") ? requirePort(flags.int("port")) : (file.Port ?? 0);
@@ -136,7 +129,7 @@ async function expandAddress(given: string, { platform, stderr }: CommandContext
 }
 
 /** Returns whether an address belongs to this machine, or undefined if DNS doesn't resolve it. */
-async function isOwnAddress(
+export async function isOwnAddress(
   address: string,
   { clock, network }: Platform,
 ): Promise<boolean | undefined> {
@@ -148,5 +141,5 @@ async function isOwnAddress(
   done.abort();
 
   const own = new Set(network.interfaces().map((one) => one.address));
-  return ips?.some((ip) => ip.startsWith("127.") || own.has(ip));
+  return ips?.some((ip) => ip.startsWith("127.") || ["0.0.0.0", "::"].includes(ip) || own.has(ip));
 }

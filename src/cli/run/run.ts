@@ -1,7 +1,7 @@
 /** `rollcall run`: runs any app as a service. The `run` module does the work. */
-import type { Host } from "../../platform/index.ts";
-import { RunError, runService } from "../../run/index.ts";
-import { createApiClient } from "../api/api-client.ts";
+import type { Host, Platform } from "../../platform/index.ts";
+import { RunError, runService, runUnregistered } from "../../run/index.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags } from "../base/client-flags.ts";
 import { abortOnSignal, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag, parseCommandFlags, type CommandFlags } from "../base/flags.ts";
@@ -10,7 +10,7 @@ import { instanceFlags } from "../services/instance-flags.ts";
 import { stateDirectoryFlag, stateDirectoryFrom } from "../base/state-directory.ts";
 import { ChildApp } from "./child-app.ts";
 import { SettingsEnvironment } from "./environment.ts";
-import { instanceDefinitionFrom } from "./instance-definition.ts";
+import { instanceDefinitionFrom, isOwnAddress } from "./instance-definition.ts";
 import { SettingsDirectory } from "./settings-directory.ts";
 import { parseStopSignal } from "./signals.ts";
 import { tokenVariables } from "./token-variables.ts";
@@ -37,12 +37,15 @@ Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
       $ rollcall run -name=orders -port=8080 -check=/health \\
           -config=config/orders/ -- ./orders
 
+  On your own machine, add -no-register: the app gets its settings and upstreams,
+  but no traffic, and takes no part in rollouts.
+
   "rollcall secure add-service" creates a token with the right permissions.`,
   flags: [
     ...clientFlags,
     ...instanceFlags({
       id: "NAME-PORT, or NAME-ADDRESS-PORT with -address, or NAME-HOSTNAME without -port",
-      check: "tcp, unless -service has checks",
+      check: "that the app listens on its port, unless -service has checks",
       checkHost: "the node's address",
     }),
     flag(
@@ -74,6 +77,11 @@ Usage: rollcall run -name=NAME [-port=PORT] [options] -- COMMAND [ARG...]
       "upstream",
       "Local port for a service that the app calls, as in rollcall forward: orders:9191. May be repeated.",
       { value: "name:port" },
+    ),
+    flag(
+      "bool",
+      "no-register",
+      "Give the app its settings and upstreams without registering or checking it, as on a developer's machine.",
     ),
     stateDirectoryFlag("the app's settings and its upstreams' instances"),
     flag(
@@ -142,9 +150,12 @@ async function runApp(context: CommandContext): Promise<number> {
   // The default ID can contain a container's address, which may change while its volume stays.
   const instanceId = flags.text("id") || `${service.Name}-${service.Port}`;
 
+  const isRegistered = !flags.bool("no-register");
+  const isWorker = isRegistered && service.Port === 0;
   const reservation = { id: service.ID, stopTimeoutMs: timings.stopTimeoutMs, log };
-  await using _id = service.Port === 0 ? await reserveWorkerId(context, reservation) : undefined;
+  await using _id = isWorker ? await reserveWorkerId(context, reservation) : undefined;
   using api = await createApiClient(context, { toleratesTokenFile: true });
+  if (isRegistered && service.Address === "") void warnOfRemoteAgent(api, platform, log);
   await using _upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {
     argv: [program, ...rest],
@@ -152,7 +163,7 @@ async function runApp(context: CommandContext): Promise<number> {
     delivery: flags.has("config-dir")
       ? new SettingsDirectory(platform, { path: flags.text("config-dir"), instanceId })
       : new SettingsEnvironment(flags.list("env"), host.os),
-    checkCommand: flags.text("check-command") || undefined,
+    checkCommand: (isRegistered && flags.text("check-command")) || undefined,
     socketCount,
     stopSignal,
     stopTimeoutMs: timings.stopTimeoutMs,
@@ -162,7 +173,7 @@ async function runApp(context: CommandContext): Promise<number> {
   // A log collector that restarts must not end the app.
   context.ignoreReader();
 
-  const end = await runService({
+  const end = await (isRegistered ? runService : runUnregistered)({
     ...timings,
     platform,
     app,
@@ -179,6 +190,19 @@ async function runApp(context: CommandContext): Promise<number> {
     throw error instanceof RunError ? new Failure(`Error: ${printable(error.message)}`) : error;
   });
   return end?.code ?? 0;
+}
+
+/** An instance without an address of its own is registered at that of its agent's machine. */
+async function warnOfRemoteAgent(
+  { origin }: ApiClient,
+  platform: Platform,
+  log: (line: string) => void,
+): Promise<void> {
+  const host = URL.parse(origin)?.hostname.replaceAll(/^\[|\]$/g, "");
+  if (host === undefined || (await isOwnAddress(host, platform)) !== false) return;
+  log(
+    `Warning: the agent at ${host} is on another machine, so the instance is registered at that machine's address. On a developer's machine, add -no-register. In a container, set -address`,
+  );
 }
 
 /** Refuses flags that would have no effect. Other commands use the last of repeated values. */

@@ -1,4 +1,5 @@
 /** Runs `rollcall run` in virtual time, around a simulated app whose behavior is a setting. */
+import type { StreamListener } from "../../platform/index.ts";
 import { ProcessLifetime, processPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import type { Child, ChildEnd, ChildRequest, SignalName } from "../base/command.ts";
 import { runCli } from "../run-cli.ts";
@@ -20,6 +21,7 @@ export interface SimApp {
   readonly signals: string[];
   /** How many connections it has accepted. */
   connectionCount: number;
+  listener?: StreamListener;
   isRunning: boolean;
   exit(end: ChildEnd): void;
 }
@@ -144,7 +146,7 @@ export class SimWrapper {
       clock.after(mode() === "crash" ? 10 : 1000, () => app.exit({ kind: "exit", code: 3 }));
     }
     if (mode() !== "crash" && port !== 0) {
-      await network.listen({ host, port }, (stream) => {
+      app.listener = await network.listen({ host, port }, (stream) => {
         app.connectionCount += 1;
         const status = { sick: 503, busy: 429 }[mode()] ?? 200;
         const response = `HTTP/1.1 ${status} X\r\nContent-Length: 6\r\n\r\nsecret`;

@@ -5,7 +5,7 @@
 import { isNodeFailure, type HealthCheck, type NodeService } from "../catalog/catalog.ts";
 
 /** Matches a process check's output if its wrapper has gone silent, or its app has crashed. */
-const WRAPPER_DOWN = /^TTL expired|^The app .* in 5 minutes\)$/s;
+const WRAPPER_DOWN = /^(TTL expired|\[crashed\])/;
 
 /**
  * Returns a lookup for the rollout problem that each instance on a node reports, or "". It ignores
@@ -30,7 +30,13 @@ export function rolloutProblems(
 export const crashReportOf = ({ Meta }: NodeService): string => Meta?.["run-crashes"] ?? "";
 
 /** The output of a critical process check while its app is starting. */
-export const STARTING_OUTPUT = "The app is starting";
+export const STARTING_OUTPUT = "[starting] The app is starting";
+
+/** The name of a wrapper's default probe, which a Rollcall agent can answer without connecting. */
+export const LISTENING_PROBE = "Listening";
+
+/** The start of that probe's output if the agent sees the app's socket. */
+export const LISTENING_OUTPUT = "TCP listen";
 
 /** Whether this is the check that a wrapper updates for its instance. */
 export const isProcessCheck = ({

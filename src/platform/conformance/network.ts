@@ -16,6 +16,27 @@ export function networkConformance(subject: () => Subject): void {
   errors(network);
   datagrams(network);
   exchanges(network);
+  test("network: a listener is found only at its address, and gets no connection", async () => {
+    let count = 0;
+    const listener = await network().listen(LOOPBACK, () => (count += 1));
+    const address = listener.address as IpAddress;
+    const isVisible = subject().platform.host.os === "linux";
+    const found = await network().isListening(address);
+    const foundElsewhere = await network().isListening({ ...address, host: "127.0.0.2" });
+    await listener[Symbol.asyncDispose]();
+    expect([found, foundElsewhere, count]).toEqual([isVisible, false, 0]);
+    expect(await network().isListening(address)).toBe(false);
+  });
+  test.each(["0.0.0.0", "::"])(
+    "network: a listener on %s serves no other machine's address",
+    async (host) => {
+      await using listener = await network().listen({ host, port: 0 }, () => {});
+      const { port } = listener.address as IpAddress;
+      const isVisible = subject().platform.host.os === "linux";
+      expect(await network().isListening({ host: "127.0.0.1", port })).toBe(isVisible);
+      expect(await network().isListening({ host: "192.0.2.1", port })).toBe(false);
+    },
+  );
   test("network: interfaces include loopback", () => {
     expect(network().interfaces()).toContainEqual(
       expect.objectContaining({ address: "127.0.0.1", internal: true }),

@@ -26,6 +26,7 @@ import { ConnectionLimit } from "./connection-limit.ts";
 import { nodeScheduler } from "./event-loop.ts";
 import { resolveHost, unmapped, type Addresses, type LookupOptions } from "./host-resolver.ts";
 import { findDefaultInterface, listInterfaces } from "./interfaces.ts";
+import { isListening } from "./listening-sockets.ts";
 import { dial, dialAny, enableKeepalive, exchange, sourceAddressFor } from "./outgoing-sockets.ts";
 import { setSocketAccess } from "./socket-file.ts";
 import { secure, secureAccepted } from "./tls.ts";
@@ -60,6 +61,7 @@ export const nodeNetwork: Network = {
   exchangeDatagram,
   resolve: (host) => lookUp(host, { prefersIpv4: true }),
   interfaces: listInterfaces,
+  isListening,
   defaultInterface: findDefaultInterface,
   sourceAddressFor,
 };

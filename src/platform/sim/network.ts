@@ -198,6 +198,11 @@ export class SimNetwork implements Network {
     return [...this.#interfaces];
   }
 
+  async isListening(target: IpAddress): Promise<boolean> {
+    const isOwn = this.#interfaces.some(({ address }) => address === target.host);
+    return isOwn && this.#shared.listeners.find(target) !== undefined;
+  }
+
   /** Returns the interface with the default route, which is the first one that is not loopback. */
   defaultInterface(): string | undefined {
     return this.#interfaces.find(({ internal }) => !internal)?.name;

@@ -247,6 +247,7 @@ function processNetwork(network: Network, life: ProcessLifetime): Network {
     exchangeDatagram: (remote, bytes, options) => network.exchangeDatagram(remote, bytes, options),
     resolve: (host) => network.resolve(host),
     interfaces: () => network.interfaces(),
+    isListening: (address) => network.isListening(address),
     defaultInterface: () => network.defaultInterface(),
     sourceAddressFor: (address) => network.sourceAddressFor(address),
   };

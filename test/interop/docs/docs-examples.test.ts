@@ -32,6 +32,7 @@ const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "examples/README.md": ["haproxy", "prometheus"],
   "docs/services/deploy.md": ["python3"],
   "docs/services/local-ports.md": ["python3"],
+  "docs/services/own-machine.md": ["python3"],
   "docs/services/nginx.md": ["nginx", "consul-template", "python3"],
   "docs/services/canary.md": ["python3"],
   "docs/mesh/envoy.md": ["envoy"],

@@ -92,7 +92,7 @@ test("tells callers that use DNS what would draw arrows, and draws those of toke
 });
 
 test("shows a planned restart as such on every page, and keeps an earlier outage", async () => {
-  for (const output of ["The app exited with status 3 (once in 5 minutes)", ""]) {
+  for (const output of ["[crashed] The app exited with status 3 (once in 5 minutes)", ""]) {
     for (const id of ["shop-1", "shop-2"]) await report("shop", id, output);
   }
   await report("shop", "shop-1", PLANNED_OUTPUTS.restarting);

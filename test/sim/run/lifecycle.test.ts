@@ -109,7 +109,7 @@ describe("a running instance", () => {
     const wrapper = cluster.start({ flags: [] });
     wrapper.interpret = () => "sick";
     await cluster.clock.run(2000);
-    expect((await cluster.processCheck())?.Output).toBe("The app is starting");
+    expect((await cluster.processCheck())?.Output).toBe("[starting] The app is starting");
     await cluster.clock.run(3000);
     expect((await cluster.processCheck())?.Output).toMatch(/\/health: 503 X$/);
 
@@ -291,7 +291,7 @@ describe("a crash", () => {
     await cluster.clock.run(200);
 
     const checks = (await cluster.instances())[0]?.Checks?.filter(({ ServiceID }) => ServiceID);
-    const Output = `The app ${text} (once in 5 minutes)`;
+    const Output = `[crashed] The app ${text} (once in 5 minutes)`;
     expect([wrapper.exitCode, checks]).toMatchObject([code, [{ Status: "critical", Output }]]);
   });
 
@@ -306,7 +306,7 @@ describe("a crash", () => {
       wrapper = cluster.restart(wrapper);
     }
 
-    const report = "The app exited with status 37 (3 times in 5 minutes)";
+    const report = "[crashed] The app exited with status 37 (3 times in 5 minutes)";
     wrapper.interpret = () => "sick";
     await cluster.clock.run(2000);
     expect((await cluster.processCheck())?.Output).toBe(report);
@@ -477,5 +477,5 @@ test("the catalog explains a new instance's critical check from its first moment
     const check = await cluster.processCheck();
     if (check !== undefined) outputs.add(check.Output);
   }
-  expect([...outputs]).toEqual(["The app is starting"]);
+  expect([...outputs]).toEqual(["[starting] The app is starting"]);
 });

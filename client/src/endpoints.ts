@@ -787,7 +787,7 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: Verification;
   };
-  /** Get the latest backup's age and the last error. */
+  /** Get the age of the leader's latest backup and its last error. */
   "GET /v1/operator/backup": {
     readonly query: DcQuery;
     readonly body: undefined;
@@ -2854,15 +2854,17 @@ export interface AutopilotState {
 }
 
 export interface BackupStatus {
-  /** The directory or URL that the leader writes backups to. Empty if backups aren't configured. */
+  /** The directory or URL that the server writes backups to. Empty if backups aren't configured. */
   readonly Location: string;
   /** True if the last attempt succeeded and the newest backup is neither overdue nor older than the last restore. */
   readonly Healthy: boolean;
+  /** True if `Location` is a bucket, or a directory in another file system than the server's data directory. */
+  readonly IsSeparate: boolean;
   /** The name of the newest verified backup. Empty if there is none. */
   readonly Newest: string;
   /** The Raft index up to which the newest backup contains all writes. */
   readonly Index: number;
-  /** The Raft index of the last snapshot that replaced the leader's data, during a restore or at startup, or 0 if there wasn't one. If `Index` is lower, the leader takes a backup immediately. */
+  /** The Raft index of the last snapshot that replaced the server's data, during a restore or at startup, or 0 if there wasn't one. If `Index` is lower, the server takes a backup immediately. */
   readonly RestoredIndex: number;
   /** The time since the newest backup was made. */
   readonly Age: string;
@@ -5715,6 +5717,8 @@ export interface ServerReport {
   readonly DiskFreeBytes: number;
   /** The data directory. Empty if the server keeps its data in memory. */
   readonly DataDir: string;
+  /** The server's own backups. `Location` is empty if it takes none, as when the leader uploads them to a bucket. */
+  readonly Backup: BackupStatus;
   /** The certificates that the server uses. */
   readonly Expiries: readonly CertificateExpiry[] | null;
   /** Services that lost their last instance but are still being looked up on this server. Includes only services that your token can read. */

@@ -85,10 +85,10 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: The leader cannot save or verify its backup
+          summary: A server cannot save or verify its backup
           runbook: docs/runbooks/failed-backups.md
       - alert: RollcallBackupTooOld
-        expr: max(consul_backup_age / consul_backup_interval) > 3
+        expr: min(consul_backup_age / consul_backup_interval) > 3
         for: 15m
         labels: { severity: page }
         annotations:

@@ -172,7 +172,7 @@ export interface Settings {
     readonly server_stabilization_time?: string;
   };
   readonly backup?: {
-    /** How often the leader takes a backup. Default: "1h". */
+    /** How often the servers take a backup. Default: "1h". */
     readonly interval?: string;
     /** Directory for backups. It must be accessible only to the agent's user and group. */
     readonly path?: string;

@@ -91,6 +91,10 @@ class OverlayDisk implements Disk {
     return this.#base.realPath(path);
   }
 
+  deviceOf(path: string): Promise<string> {
+    return this.#base.deviceOf(path);
+  }
+
   isOpenToOthers(directory: string): Promise<boolean> {
     return this.#base.isOpenToOthers(directory);
   }

@@ -369,6 +369,8 @@ export interface Disk {
    * Windows, where the mode does not tell.
    */
   isOpenToOthers(directory: string): Promise<boolean>;
+  /** Returns the ID of the device that has a path. Paths in one file system have the same ID. */
+  deviceOf(path: string): Promise<string>;
   /** Deletes a file durably. Does nothing if it does not exist. */
   remove(path: string): Promise<void>;
   /** Deletes an empty directory. Does nothing if it does not exist. */

@@ -45,6 +45,7 @@ export function trackDisk(disk: Disk, observer: DiskObserver): Disk {
     read: (path) => read("read", path, () => disk.read(path)),
     list: (path) => read("open", path, () => disk.list(path)),
     realPath: (path) => read("open", path, () => disk.realPath(path)),
+    deviceOf: (path) => read("stat", path, () => disk.deviceOf(path)),
     isOpenToOthers: (path) => read("stat", path, () => disk.isOpenToOthers(path)),
     freeBytes: (path) => read("statfs", path, () => disk.freeBytes(path)),
     isLocked: (path) => read("open", path, () => disk.isLocked(path)),

@@ -16,8 +16,15 @@ import type { ErrorReason } from "../errors/index.ts";
 
 /** A response, or the reason why there is none. `isPartial`: the token may not see all of it. */
 export type Fact<T> =
-  | Readonly<{ value: T; isPartial: boolean; error?: undefined }>
-  | (FactError & Readonly<{ value?: undefined; isPartial?: undefined }>);
+  | (FactAccess & Readonly<{ value: T; isPartial: boolean; error?: undefined }>)
+  | (FactError & FactAccess & Readonly<{ value?: undefined; isPartial?: undefined }>);
+
+interface FactAccess {
+  /** The resources of which the token may read every name, if the agent has said so. */
+  readonly readsAll?: readonly string[];
+  /** Whether `isPartial` is only assumed, because the agent does not tell. */
+  readonly isAssumed?: boolean;
+}
 
 /** The reason why a fact could not be read. */
 export interface FactError {

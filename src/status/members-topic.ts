@@ -25,7 +25,8 @@ const [ALIVE, FAILED] = [1, 4];
 const NAMED_NODES_MAX = 3;
 /** Matches the `build` tag of a Consul before 1.16, such as `1.15.2:5e08e229`. */
 const OLD_BUILD = /^(?:0|1\.(?:\d|1[0-5]))\./;
-const HIDDEN = "The token cannot see all members: it needs node:read for all nodes";
+const hiddenText = ({ isAssumed }: Facts["members"]): string =>
+  `The token ${isAssumed ? "may not" : "cannot"} see all members: it needs node:read for all nodes`;
 export const FAULT_RUNBOOKS: Record<Exclude<keyof MemberFaults, "services" | "denied">, string> = {
   conflicts: "docs/runbooks/hidden-failures.md#two-agents-have-the-same-name",
   unsynced: "docs/runbooks/hidden-failures.md#the-catalog-shows-a-broken-instance-as-healthy",
@@ -115,7 +116,7 @@ export function judgeMembers({ members, catalog }: Facts): Findings {
   return {
     Summary: `${aliveCount} alive, ${failed.length} failed${notes}`,
     Problems: [
-      ...(members.isPartial ? [unknown("members:hidden", HIDDEN, ["node:read"])] : []),
+      ...(members.isPartial ? [unknown("members:hidden", hiddenText(members), ["node:read"])] : []),
       ...reported,
       ...(catalog.value === undefined ? [] : judgeEmptyNodes(catalog.value)),
       // Omit failed servers, because the topic about the servers lists them.

@@ -315,14 +315,22 @@ function withoutLocalFacts(facts: Facts): Facts {
 /** Marks the lists of which the token may see only a part. */
 function markPartialLists(facts: Facts, { isAnonymous }: { readonly isAnonymous: boolean }): Facts {
   const { leader, members, reports, catalog } = facts;
-  // An agent does not mark a filtered list for an anonymous caller, so the report of the servers
-  // decides too. We assume a filter if that report is denied, or if a working cluster that may have
-  // ACLs gives none, as with Consul servers. A list without any node also shows a filter, because
-  // the servers are nodes.
+  // An agent does not mark a filtered list for an anonymous caller, so the token's permissions
+  // decide too. If neither the servers nor the agent report them, as with Consul, we assume a
+  // filter in a working cluster that may have ACLs. A list without any node also shows a filter,
+  // because the servers are nodes.
   const isDenied = reports.error !== undefined && reports.httpStatus === 403;
   const mayHaveAcls = !members.value?.some(isServerWithoutAcls);
   const seesAll = !(isAnonymous && (isDenied || (mayHaveAcls && Boolean(leader.value))));
-  const { MayReadAllNodes = seesAll, MayReadAllServices = seesAll } = reports.value ?? {};
+  const {
+    MayReadAllNodes = members.readsAll?.includes("node") ?? seesAll,
+    MayReadAllServices = members.readsAll?.includes("service") ?? seesAll,
+  } = reports.value ?? {};
+  const isAssumed = !seesAll && reports.value === undefined && members.readsAll === undefined;
+  const partialIf = <T>(fact: Fact<T>, isPartial: (value: T) => boolean): Fact<T> =>
+    fact.error === undefined && isPartial(fact.value)
+      ? { ...fact, isPartial: true, isAssumed }
+      : fact;
   return {
     ...facts,
     members: partialIf(members, (all) => !MayReadAllNodes || all.length === 0),
@@ -336,13 +344,11 @@ function markPartialLists(facts: Facts, { isAnonymous }: { readonly isAnonymous:
 const isServerWithoutAcls = ({ Tags }: Member): boolean =>
   Tags?.["role"] === "consul" && Tags["acls"] === "0";
 
-const partialIf = <T>(fact: Fact<T>, isPartial: (value: T) => boolean): Fact<T> =>
-  fact.error === undefined && isPartial(fact.value) ? { ...fact, isPartial: true } : fact;
-
 function toFact<T>({ status, body, headers }: FactResponse, parse: (body: string) => T): Fact<T> {
   if (status === 200 || (status === UNHEALTHY && body.startsWith("{"))) {
     const isPartial = headers.get("x-consul-results-filtered-by-acls") === "true";
-    return { value: parse(body), isPartial };
+    const readsAll = headers.get("x-rollcall-reads-all")?.split(",");
+    return { value: parse(body), isPartial, ...(readsAll && { readsAll }) };
   }
   const { reason, missingPermission } = classifyError(body);
   const permission = missingPermission?.access;

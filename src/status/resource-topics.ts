@@ -2,16 +2,25 @@
  * The topics `Backups`, `Quota`, `Certificates` and `Disks` of `rollcall status`. The thresholds
  * are those of packaging/monitoring/prometheus-alerts.yml.
  */
-import type { ServerReport } from "@rollcall/client";
+import type { BackupStatus, ServerReport } from "@rollcall/client";
 import { hasTemporaryData, isTrial, type Facts } from "./facts.ts";
-import { gone, problem, unknown, UNKNOWN, unread, type Findings } from "./findings.ts";
+import {
+  gone,
+  problem,
+  unknown,
+  UNKNOWN,
+  unread,
+  unreadFact,
+  type Findings,
+  type Problem,
+} from "./findings.ts";
 import { serversOf } from "./servers-topic.ts";
 import { backupVerdict, predatesRestore, quotaVerdict, sizeText } from "./storage.ts";
 
 export function judgeBackups(facts: Facts): Findings {
   const { backup } = facts;
   if (backup.error !== undefined) return unread("backups", backup);
-  const { Location, Healthy, LastError } = backup.value;
+  const { Location, Healthy } = backup.value;
   if (Location === "") {
     if (isTrial(facts)) return { Summary: "Not needed for temporary data", Problems: [] };
     const text = "No backups are scheduled on the leader";
@@ -20,12 +29,38 @@ export function judgeBackups(facts: Facts): Findings {
       Problems: [problem("backups:none", "warning", text, "docs/operate/backups.md")],
     };
   }
-  const missing = predatesRestore(backup.value) ? "backup of the restored data" : "recent backup";
-  const text = LastError || `${Location} has no ${missing}`;
-  const Problems = Healthy
-    ? []
-    : [problem("backups:failed", "warning", text, "docs/runbooks/failed-backups.md")];
-  return { Summary: backupVerdict(backup.value).text, Problems };
+  const Summary = backupVerdict(backup.value).text;
+  if (!Healthy) return { Summary, Problems: [failedBackups("backups:failed", "", backup.value)] };
+  return { Summary, Problems: judgeCopies(backup.value, facts) };
+}
+
+function failedBackups(id: string, prefix: string, status: BackupStatus): Problem {
+  const missing = predatesRestore(status) ? "backup of the restored data" : "recent backup";
+  const text = status.LastError || `${status.Location} has no ${missing}`;
+  return problem(id, "warning", prefix + text, "docs/runbooks/failed-backups.md");
+}
+
+/** Finds out whether a recent backup outlives the loss of one disk, if the leader has one. */
+function judgeCopies(ofLeader: BackupStatus, { reports }: Facts): Problem[] {
+  const isSeparate = ofLeader.IsSeparate || ofLeader.Location.startsWith("s3:");
+  if (reports.error !== undefined)
+    return isSeparate ? [] : [unreadFact("backups:unknown", reports)];
+
+  // An agent of Rollcall 3.0 sends no `Backup`.
+  const writers = (reports.value.Servers ?? []).filter(
+    ({ Backup }: Partial<ServerReport>) => Backup?.Location,
+  );
+  const failures = writers.flatMap(({ Name, Backup }) =>
+    backupVerdict(Backup).isFailing
+      ? failedBackups(`backups:failed/${Name}`, `${Name}: `, Backup)
+      : [],
+  );
+  if (isSeparate || writers.filter(({ Backup }) => Backup.Healthy).length > 1) return failures;
+  const text = `The only recent backups are in ${ofLeader.Location}, on the same disk as the data. Add servers, or store the backups on another disk or in a bucket`;
+  return [
+    ...failures,
+    problem("backups:one-disk", "warning", text, "docs/operate/backups.md#where-backups-go"),
+  ];
 }
 
 /** The share of the quota from which the servers refuse new keys: `DATA_SHARE` of model/. */

@@ -169,8 +169,7 @@ function judgeDeniedTokens({ members }: Facts): Problem[] {
 
 /** Returns the reasons why the catalog may not show the true state of all services. */
 function doubtsOf({ catalog, leader, members }: Facts): Problem[] {
-  const hidden =
-    "The token cannot see all services: it needs service:read and node:read for all names";
+  const hidden = `The token ${catalog.isAssumed ? "may not" : "cannot"} see all services: it needs service:read and node:read for all names`;
   const faults = faultsOf(members);
   const unsynced = unsyncedTexts(faults, [...faults.unsynced.keys()]).join(" ");
   return [

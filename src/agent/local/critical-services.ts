@@ -72,7 +72,11 @@ export class CriticalServices implements Disposable {
   /** Returns whether a leader with a quorum answers a read. A refusal by ACLs is an answer too. */
   async #hasLeader(): Promise<boolean> {
     const { delegate, config, node } = this.#options;
-    const query = { Consistency: "consistent", Token: config().tokens.agent } as const;
+    const query = {
+      Consistency: "consistent",
+      Token: config().tokens.agent,
+      IsVisit: true,
+    } as const;
     try {
       await delegate.call("Health.NodeChecks", { ...DEFAULT_QUERY, ...query, Node: node().name });
       return true;

@@ -76,9 +76,9 @@ verify.unknown gauge Number of servers that the last verification could not comp
 history.gaps counter Ranges of changes missing from this server's history, by \`journal\`. Gaps follow a snapshot or a request with too many names.
 history.reductions counter Number of times this server's history dropped values, names or changes before the retention period ended, by \`journal\`.
 history.disk_errors counter Failed reads and writes of history files. After a failure, a restart can leave a gap.
-backup.age gauge Age of the newest verified backup, in ms. Leader only.
-backup.interval gauge Configured time between backups, in ms. Leader only.
-backup.failed gauge 1 if the last backup failed, otherwise 0. Leader only.
+backup.age gauge Age of the newest verified backup, in ms. With \`backup.s3\`, leader only.
+backup.interval gauge Configured time between backups, in ms. With \`backup.s3\`, leader only.
+backup.failed gauge 1 if the last backup failed, otherwise 0. With \`backup.s3\`, leader only.
 peering.healthy gauge 1 if the peering stream is connected and has no failed resources, otherwise 0, by \`peer_name\` and \`peer_id\`. Leader only.
 peering.exported_services gauge Number of services exported to a peer, by \`peer_name\` and \`peer_id\`. Leader only.
 leader.replication.*.status gauge 1 if the last replication round from the primary datacenter succeeded, otherwise 0. Reported for \`acl-policies\`, \`acl-roles\`, \`acl-tokens\`, \`config-entries\` (including intentions) and \`federation-state\`. Secondary datacenter leaders only.

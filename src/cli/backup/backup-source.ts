@@ -28,14 +28,14 @@ export interface BackupSource {
   readonly location: string;
   readonly storage: BackupStorage;
   readonly backups: readonly BackupName[];
-  /** Whether the backup with the highest index differs from what the leader has reported. */
+  /** Whether the backup with the highest index differs from what the servers have reported. */
   readonly isDoubtful: boolean;
 }
 
 /**
  * Finds the storage of the backups: the one in `-from`, or else the one that the servers use.
  * Their directory is read on this machine, which need not share it, so this function warns if it
- * lacks the leader's newest backup.
+ * lacks the newest backup of a server.
  *
  * @throws {Failure} if the servers make no backups and there is no flag, or if the storage does not
  *   respond
@@ -50,8 +50,11 @@ export async function findBackups(context: CommandContext): Promise<BackupSource
   const storage = await prefixErrors(prefix, opening);
   const backups = await prefixErrors(prefix, storage.list());
 
-  const warning =
-    status && describeDoubt(status, mostCompleteBackup(ofLeader(backups, status))?.index ?? 0);
+  const best = status && mostCompleteBackup(ofLeader(backups, status));
+  let warning = status && describeDoubt(status, best?.index ?? 0);
+  if (warning !== undefined && best !== undefined && (await isNewestOfServer(context, best))) {
+    warning = undefined;
+  }
   if (warning !== undefined) {
     context.stderr(`Warning: ${warning}. See docs/runbooks/restore.md#find-a-backup\n`);
   }
@@ -76,6 +79,17 @@ function describeDoubt(status: BackupStatus, index: number): string | undefined 
   return Index > 0 && Index < index
     ? `the leader's newest backup is ${Newest}, but ${Location} has one with a higher index, from a lost or different cluster`
     : undefined;
+}
+
+/**
+ * Returns whether a server reports a backup as its current one. Each server saves its own backups
+ * in a directory, so their indexes differ from that of the leader's.
+ */
+async function isNewestOfServer(context: CommandContext, { text }: BackupName): Promise<boolean> {
+  using api = await createApiClient(context);
+  // Without the reports, the doubt remains.
+  const reports = await api.call("GET /v1/operator/reports").catch(() => undefined);
+  return reports?.Servers?.some(({ Backup }) => Backup.Healthy && Backup.Newest === text) === true;
 }
 
 async function fetchStatus(context: CommandContext): Promise<BackupStatus> {

@@ -76,7 +76,7 @@ ${installs.join("")}  2. Start the servers with their systemd unit, or with this
        . ${output}/operator/environment.sh
   4. Add each client. This command creates its token and prints the next steps:
        rollcall secure add-client${directoryOption(output)} NAME
-  5. The leader saves a backup every hour to ${backups}.
+  5. The servers save a backup every hour to ${backups}.
      ${backupAdvice} (docs/operate/backups.md).
   6. Scrape the metrics with Prometheus and load the alerts (docs/operate/monitoring.md).
 

@@ -290,6 +290,18 @@ test("the least policy sees all topics, and each missing rule is named", async (
   ]);
 });
 
+test("assesses the members and services for an anonymous caller that may read them all", async () => {
+  const { agent, runWith } = await startWithAcls();
+  await using _agent = agent;
+  const rules = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+  const { unknown } = await runWith(rules, "");
+  expect(unknown).toContain("Backups");
+  expect(unknown).not.toContain("Members");
+  expect(unknown).not.toContain("Services");
+  const hiding = await runWith(`${rules} service "secret" { policy = "deny" }`, "");
+  expect(hiding.text).toContain("The token cannot see all services");
+});
+
 test("does not call the services healthy if an anonymous caller sees only a part", async () => {
   const { agent, runWith } = await startWithAcls();
   await using _agent = agent;

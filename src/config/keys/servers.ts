@@ -64,7 +64,7 @@ export const SERVER_KEYS: readonly KeyRow[] = [
   copied("usage.enabled", "flag", true, "usage.isEnabled",
     "Whether a server records [who uses services, keys and tokens](../operate/usage.md). Setting this to `false` also deletes its existing usage data."),
   copied("backup.interval", "duration", "1h", "backup.intervalMs",
-    "How often the leader takes a [backup](../operate/backups.md)."),
+    "How often the servers take a [backup](../operate/backups.md)."),
   copied("backup.retain", "int", 24, "backup.retain",
     "Number of backups to keep from each server; `0` keeps all. Each backup is kept for at least this many intervals."),
   copied("backup.path", "text", "", "backup.path",

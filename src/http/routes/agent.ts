@@ -2,6 +2,7 @@
  * `/v1/agent`: the agent itself, its members and its log. Services, checks and metrics have files
  * of their own.
  */
+import type { ResolvedToken } from "../../acl/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { goQuote, parseBool } from "../../encoding/go/index.ts";
 import {
@@ -174,6 +175,19 @@ function getSelf(request: HttpRequest): HttpResponse {
   return respond(plainJsonBody(request.context.agent.self()));
 }
 
+/**
+ * Tells `rollcall status` and the web UI whether their token may read all nodes and all services.
+ * An anonymous caller is not told whether a list was filtered, because that would show that hidden
+ * records exist. Its own permissions show nothing of the kind.
+ */
+function readsAllHeaders(request: HttpRequest, caller: ResolvedToken): readonly string[] {
+  if (!request.isVisit || caller.isUnresolved) return [];
+  const resources = (["node", "service"] as const).filter((one) =>
+    caller.authorizer.allowsAll(one, "read"),
+  );
+  return ["X-Rollcall-Reads-All", resources.join() || "none"];
+}
+
 async function listMembers(request: HttpRequest): Promise<HttpResponse> {
   const { query, config, context } = request;
   const isWan = query.get("wan") !== "";
@@ -203,7 +217,10 @@ async function listMembers(request: HttpRequest): Promise<HttpResponse> {
     return { ...member, Tags };
   };
   const members = readsAll ? all : all.filter(({ Name }) => isVisible(Name)).map(withVisibleTags);
-  const headers = filteredHeaders(request, caller, members.length < all.length);
+  const headers = [
+    ...filteredHeaders(request, caller, members.length < all.length),
+    ...readsAllHeaders(request, caller),
+  ];
   return respond(membersBody(matches === undefined ? members : members.filter(matches)), headers);
 }
 

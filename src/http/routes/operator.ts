@@ -495,7 +495,7 @@ export const operatorRoutes = [
     scope: "cluster",
     priority: "liveness",
     GET: {
-      summary: "Get the latest backup's age and the last error",
+      summary: "Get the age of the leader's latest backup and its last error",
       permission: "by-server",
       query: DC_PARAMETERS,
       responses: { 200: { description: "The status of scheduled backups", schema: BackupStatus } },

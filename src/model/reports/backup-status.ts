@@ -1,14 +1,18 @@
-/** The state of scheduled backups, reported by the leader (docs/operate/backups.md). */
+/** The state of scheduled backups, as one server reports it (docs/operate/backups.md). */
 import { bool, duration, int, struct, text, type Static } from "../schema/schema.ts";
 
 export const BackupStatus = struct("BackupStatus", {
   Location: text({
     description:
-      "The directory or URL that the leader writes backups to. Empty if backups aren't configured.",
+      "The directory or URL that the server writes backups to. Empty if backups aren't configured.",
   }),
   Healthy: bool({
     description:
       "True if the last attempt succeeded and the newest backup is neither overdue nor older than the last restore.",
+  }),
+  IsSeparate: bool({
+    description:
+      "True if `Location` is a bucket, or a directory in another file system than the server's data directory.",
   }),
   Newest: text({
     description: "The name of the newest verified backup. Empty if there is none.",
@@ -16,7 +20,7 @@ export const BackupStatus = struct("BackupStatus", {
   Index: int({ description: "The Raft index up to which the newest backup contains all writes." }),
   RestoredIndex: int({
     description:
-      "The Raft index of the last snapshot that replaced the leader's data, during a restore or at startup, or 0 if there wasn't one. If `Index` is lower, the leader takes a backup immediately.",
+      "The Raft index of the last snapshot that replaced the server's data, during a restore or at startup, or 0 if there wasn't one. If `Index` is lower, the server takes a backup immediately.",
   }),
   Age: duration({ output: "string", description: "The time since the newest backup was made." }),
   LastError: text({
@@ -29,6 +33,7 @@ export type BackupStatus = Static<typeof BackupStatus>;
 export const NO_BACKUPS: BackupStatus = {
   Location: "",
   Healthy: false,
+  IsSeparate: false,
   Newest: "",
   Index: 0,
   RestoredIndex: 0,

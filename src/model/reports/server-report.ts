@@ -2,7 +2,8 @@
  * The facts that each server knows only about itself: its condition, its disk, its certificates,
  * and the calls that it has received for lost services and with expiring tokens.
  */
-import { bool, int, list, struct, text, type Static } from "../schema/schema.ts";
+import { bool, described, int, list, struct, text, type Static } from "../schema/schema.ts";
+import { BackupStatus } from "./backup-status.ts";
 import { ReceiverState } from "./notifications.ts";
 
 const Expiry = struct("CertificateExpiry", {
@@ -59,6 +60,10 @@ export const ServerReport = struct("ServerReport", {
   DataDir: text({
     description: "The data directory. Empty if the server keeps its data in memory.",
   }),
+  Backup: described(
+    "The server's own backups. `Location` is empty if it takes none, as when the leader uploads them to a bucket.",
+    BackupStatus,
+  ),
   Expiries: list(Expiry, { description: "The certificates that the server uses." }),
   LostServices: list(LostService, {
     description:

@@ -48,6 +48,13 @@ test("the default mode is private, even if the replaced file had another one", a
   expect(await modeOf(path)).toBe(0o644);
 });
 
+test.runIf(process.platform === "linux")("deviceOf tells file systems apart", async () => {
+  const [proc, self, dev] = await Promise.all(
+    ["/proc", "/proc/self", "/dev"].map((path) => nodeDisk.deviceOf(path)),
+  );
+  expect([proc === self, proc === dev]).toEqual([true, false]);
+});
+
 test("isOpenToOthers tells whether a directory is private", async () => {
   const path = join(directory, "inner");
   await nodeDisk.makeDirectory(path, { mode: 0o700 });

@@ -25,6 +25,7 @@ export const nodeDisk: Disk = {
   isLocked: async (path) => (await import("./file-lock.ts")).isLocked(path),
   makeDirectory,
   isOpenToOthers,
+  deviceOf,
   remove: (path) => removeWith(fs.unlink, path),
   removeDirectory: (path) => removeWith(fs.rmdir, path),
   open: openFile,
@@ -182,6 +183,14 @@ async function isOpenToOthers(directory: string): Promise<boolean> {
     return ((await fs.stat(directory)).mode & OTHERS_BITS) !== 0;
   } catch (error) {
     throw diskError("stat", directory, error);
+  }
+}
+
+async function deviceOf(path: string): Promise<string> {
+  try {
+    return String((await fs.stat(path, { bigint: true })).dev);
+  } catch (error) {
+    throw diskError("stat", path, error);
   }
 }
 

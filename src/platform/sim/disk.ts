@@ -152,6 +152,11 @@ export class SimDisk implements Disk {
     }
   }
 
+  /** Each directory in `/mnt` stands for a device of its own. */
+  async deviceOf(path: string): Promise<string> {
+    return /^\/mnt\/[^/]+/.exec(path)?.[0] ?? "/";
+  }
+
   async isOpenToOthers(): Promise<boolean> {
     return false;
   }

@@ -157,6 +157,7 @@ export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
     isLocked: (path) => unlessEnded(() => disk.isLocked(path)),
     makeDirectory: (path) => unlessEnded(() => disk.makeDirectory(path)),
     realPath: (path) => unlessEnded(() => disk.realPath(path)),
+    deviceOf: (path) => unlessEnded(() => disk.deviceOf(path)),
     isOpenToOthers: (directory) => unlessEnded(() => disk.isOpenToOthers(directory)),
     remove: (path) => unlessEnded(() => disk.remove(path)),
     removeDirectory: (path) => unlessEnded(() => disk.removeDirectory(path)),

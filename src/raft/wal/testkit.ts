@@ -202,6 +202,7 @@ export class StoppingDisk implements Disk {
     this.#change("removeDirectory", () => this.#disk.removeDirectory(path));
 
   realPath = (path: string) => this.#disk.realPath(path);
+  deviceOf = (path: string) => this.#disk.deviceOf(path);
   isOpenToOthers = (directory: string) => this.#disk.isOpenToOthers(directory);
   lock: Disk["lock"] = (directory, onLost) => this.#disk.lock(directory, onLost);
   freeBytes = (directory: string) => this.#disk.freeBytes(directory);

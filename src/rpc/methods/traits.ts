@@ -15,8 +15,7 @@ export type Rate = "read" | "write" | "exempt";
  * - `of-node`: a listing of the services on the node that the call names.
  * - `of-query`: the service of a prepared query.
  * - `of-transaction`: the instances and checks that the operations of a transaction read.
- * - `configured`: only gateways, and services that a config entry names. These are never reported as
- *   unused, so the call needs no record.
+ * - `configured`: only gateways and services in config entries, which are never unused.
  */
 export type ReturnedServices =
   | "named"

@@ -44,6 +44,7 @@ function scheduleOn(platform: SimPlatform, options: Partial<BackupScheduleOption
     location: DIRECTORY,
     intervalMs: 60 * MINUTE_MS,
     retain: 2,
+    dataDir: "/data",
     ownId: A,
     serverIds: () => [A, B],
     restoredIndex: () => 0,

@@ -1,13 +1,14 @@
 /**
- * Scheduled backups. The leader saves a snapshot, reads it back from the storage to verify it, and
+ * Scheduled backups. A server saves a snapshot, reads it back from the storage to verify it, and
  * deletes its own backups beyond `retain`. It holds neither the archive nor a second state in
  * memory.
  *
- * Only backups of the cluster's current servers count for the schedule. So a cluster makes its own
- * backups although its datacenter has the name of another one, and both use the same storage.
+ * A directory can be lost with its server, so each server saves its own backups there. Only the
+ * leader uploads to a bucket, and it continues the schedule of the cluster's current servers. So a
+ * cluster makes its own backups although its datacenter has the name of another one, and both use
+ * the same bucket.
  *
- * A backup from before a restore does not count either, so the leader saves the restored data at
- * once. It finds out when it establishes its leadership again, which it does after each restore.
+ * A backup from before a restore does not count, so a server saves the restored data at once.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { parseBackupLocation } from "../../config/index.ts";
@@ -38,7 +39,9 @@ export interface BackupScheduleOptions {
   readonly intervalMs: number;
   readonly retain: number;
   readonly ownId: string;
-  /** IDs of all servers in the Raft configuration. */
+  /** The data directory of this server; "" if it has none. */
+  readonly dataDir: string;
+  /** IDs of the servers whose backups count for the schedule. */
   readonly serverIds: () => readonly string[];
   /** Returns the Raft index of the last snapshot that has replaced this server's state, or 0. */
   readonly restoredIndex: () => number;
@@ -57,13 +60,14 @@ export class BackupSchedule {
   /** The newest backup that this process has verified. */
   #newest: BackupName | undefined;
   #lastError = "";
+  #isSeparate = false;
   #firstRound = new AbortController();
 
   constructor(options: BackupScheduleOptions) {
     this.#options = options;
   }
 
-  /** Makes backups until it is disposed. Call it when this server becomes the leader. */
+  /** Makes backups until it is disposed. Each start begins with a round at once. */
   start(): Disposable {
     const stopped = new AbortController();
     void this.#run(stopped.signal);
@@ -76,7 +80,7 @@ export class BackupSchedule {
     };
   }
 
-  /** Aborts once this server, as the new leader, has found a backup or tried to make one. */
+  /** Aborts once this server, since the last start, has found a backup or tried to make one. */
   get firstRound(): AbortSignal {
     return this.#firstRound.signal;
   }
@@ -88,6 +92,7 @@ export class BackupSchedule {
     return {
       Location: location,
       Healthy: this.#lastError === "" && isRecent && !this.#hasReplacedData(this.#newest),
+      IsSeparate: this.#isSeparate,
       Newest: this.#newest?.text ?? "",
       Index: this.#newest?.index ?? 0,
       RestoredIndex: this.#options.restoredIndex(),
@@ -128,6 +133,7 @@ export class BackupSchedule {
       try {
         const storage = await openBackupStorage(platform, parseBackupLocation(location), signal);
         delayMs = await this.#backUpIfDue(storage, signal);
+        this.#isSeparate = await storage.isSeparateFrom(this.#options.dataDir);
         this.#lastError = "";
       } catch (error) {
         if (signal.aborted) return;
@@ -171,9 +177,8 @@ export class BackupSchedule {
   }
 
   /**
-   * Verifies a backup that this leader has found, because its writer may have lost the leadership
-   * before its own verification. The backup is never deleted here, since only the read may have
-   * failed.
+   * Verifies a backup that this server has found, because its writer may have stopped before its
+   * own verification. The backup is never deleted here, since only the read may have failed.
    */
   async #isIntact(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<boolean> {
     if (name.text === this.#newest?.text) return true;
@@ -196,7 +201,7 @@ export class BackupSchedule {
    */
   async #verify(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<number> {
     let sizeBytes = 0;
-    const slices = whileLeading(storage.read(name), signal, (bytes) => (sizeBytes += bytes));
+    const slices = untilStopped(storage.read(name), signal, (bytes) => (sizeBytes += bytes));
     const index = await scanBackup(slices, this.#options.platform);
     if (index !== name.index) throw refused(`it has index ${index}, not ${name.index}`);
     return sizeBytes;
@@ -217,7 +222,7 @@ export class BackupSchedule {
     try {
       // A write that fails can still have stored the backup, for example if only its reply was
       // lost.
-      await storage.write(name, whileLeading(archive, signal));
+      await storage.write(name, untilStopped(archive, signal));
       isWritten = true;
       sizeBytes = await this.#verify(storage, name, signal);
     } catch (error) {
@@ -232,7 +237,7 @@ export class BackupSchedule {
   }
 }
 
-async function* whileLeading(
+async function* untilStopped(
   slices: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
   count?: (bytes: number) => void,

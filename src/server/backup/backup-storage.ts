@@ -23,6 +23,8 @@ export interface BackupStorage {
   /** Reads the archive of a backup. Throws if the storage fails, or has no such backup. */
   read(name: BackupName): AsyncIterable<Uint8Array>;
   remove(name: BackupName): Promise<void>;
+  /** Returns whether the backups outlive the file system of a directory. */
+  isSeparateFrom(directory: string): Promise<boolean>;
 }
 
 /**
@@ -66,6 +68,8 @@ export function directoryStorage(
       await using file = await disk.open(join(directory, name.text), { isReadOnly: true });
       yield* slicesOfFile(file);
     },
+    isSeparateFrom: async (other) =>
+      other === "" || (await disk.deviceOf(directory)) !== (await disk.deviceOf(other)),
     remove: (name) => disk.remove(join(directory, name.text)),
   };
 }

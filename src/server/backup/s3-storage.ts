@@ -98,6 +98,7 @@ export async function s3Storage(cloud: Cloud, location: S3Location): Promise<Bac
         yield body;
       }
     },
+    isSeparateFrom: async () => true,
     async remove({ text }) {
       await bucket.send({ method: "DELETE", key: prefix + text });
     },

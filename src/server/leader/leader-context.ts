@@ -3,7 +3,7 @@ import type { RuntimeConfig, TokenSlots } from "../../config/index.ts";
 import type { AutopilotConfig, Command } from "../../model/index.ts";
 import type { DisposableScope, Logger, Meter, Platform } from "../../platform/index.ts";
 import type { Delegate, RpcPool } from "../../rpc/index.ts";
-import type { BackupSchedule } from "../backup/index.ts";
+import type { ServerBackups } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { CaContext } from "../endpoints/index.ts";
 import type { FeatureGates } from "../gates/feature-gates.ts";
@@ -53,7 +53,7 @@ export interface LeaderContext {
   /** Undefined if peering is disabled. */
   readonly peering: { lead(): Disposable } | undefined;
   /** Undefined if no backups are configured. */
-  readonly backups: Pick<BackupSchedule, "start"> | undefined;
+  readonly backups: Pick<ServerBackups, "lead"> | undefined;
   /**
    * Commits a command through Raft.
    *

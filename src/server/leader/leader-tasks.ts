@@ -193,5 +193,5 @@ function replicateKeys(term: TermContext): void {
 }
 
 function takeBackups({ scope, backups }: TermContext): void {
-  if (backups !== undefined) scope.use(backups.start());
+  if (backups !== undefined) scope.use(backups.lead());
 }

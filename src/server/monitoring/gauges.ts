@@ -5,7 +5,7 @@ import { wallMsOf } from "../../encoding/go/index.ts";
 import { ENTRY_JSON, failureTolerance, isConfigEntryKind, usageOf } from "../../model/index.ts";
 import type { Gauge } from "../../platform/index.ts";
 import { parseValidity } from "../../tls/index.ts";
-import type { BackupSchedule } from "../backup/index.ts";
+import type { ServerBackups } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import type { LeaderRoutines } from "../leader/leader-routines.ts";
@@ -28,7 +28,7 @@ export interface GaugeSources {
     LeaderRoutines,
     "serverStates" | "replicationLagMs" | "replicationGauges"
   >;
-  readonly backups: Pick<BackupSchedule, "gauges"> | undefined;
+  readonly backups: Pick<ServerBackups, "gauges"> | undefined;
   readonly quota: Pick<StorageQuota, "usage">;
   readonly verifier: Pick<Verifier, "isDifferent" | "unverifiedCount">;
 }
@@ -48,6 +48,7 @@ export function serverGauges(sources: GaugeSources): readonly Gauge[] {
     { name: "state.size_bytes", value: quota.usage.SizeBytes },
     { name: "state.quota_bytes", value: quota.usage.QuotaBytes },
     ...autopilotGauges(sources),
+    ...(sources.backups?.gauges ?? []),
     ...(consensus.isLeader ? leaderGauges(sources) : []),
   ];
 }
@@ -65,13 +66,12 @@ function conditionGauges({ consensus: { condition, stateAgeMs } }: GaugeSources)
   ];
 }
 
-function leaderGauges({ routines, backups, verifier, metrics }: GaugeSources): readonly Gauge[] {
+function leaderGauges({ routines, verifier, metrics }: GaugeSources): readonly Gauge[] {
   const { serverStates: states, replicationLagMs: lagMs } = routines;
   return [
     ...(lagMs === undefined ? [] : [{ name: "replication.kv.lag", value: lagMs }]),
     ...routines.replicationGauges,
     { name: "raft.leader.oldestLogAge", value: metrics.oldestLogAgeMs },
-    ...(backups?.gauges ?? []),
     { name: "verify.different", value: states.filter(({ ID }) => verifier.isDifferent(ID)).length },
     { name: "verify.unknown", value: verifier.unverifiedCount },
   ];

@@ -2,9 +2,10 @@
  * Collects the report of each server of this datacenter, for `rollcall status`. It needs no leader.
  */
 import { messageOf } from "../../errors/index.ts";
-import { ServerReport, zeroValue, type ReportsRequest } from "../../model/index.ts";
+import { NO_BACKUPS, ServerReport, zeroValue, type ReportsRequest } from "../../model/index.ts";
 import { waitAtMost } from "../../platform/index.ts";
 import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
+import type { ServerBackups } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
 import { meshExpiries } from "../monitoring/gauges.ts";
@@ -29,6 +30,7 @@ type ReportOptions = ServerSetup &
     consensus: Pick<Consensus, "condition" | "leader">;
     usage: Pick<ServerUsage, "findRisks">;
     notifications: ServerNotifications;
+    backups: ServerBackups | undefined;
   }>;
 
 /** Returns the reports, sorted by name; for a forwarded request only that of this server. */
@@ -94,6 +96,7 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
   const { platform, config, store, consensus, notifications } = options;
   const DataDir = config.devMode ? "" : config.dataDir;
 
+  const backup = options.backups?.readStatus(PREPARE_TIMEOUT_MS);
   let DiskFreeBytes = -1;
   if (DataDir !== "") {
     const measuring = platform.disk.freeBytes(DataDir).then(
@@ -103,6 +106,8 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     );
     await waitAtMost(platform.clock, PREPARE_TIMEOUT_MS, measuring);
   }
+
+  const Backup = (await backup) ?? NO_BACKUPS;
 
   const wallMs = platform.clock.wallMs();
   const { hasCertificate, certificates } = options.tlsFiles();
@@ -117,6 +122,7 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     StateSizeBytes: store.sizeBytes,
     DiskFreeBytes,
     DataDir,
+    Backup,
     ...options.usage.findRisks(),
     Receivers: notifications.receivers?.states() ?? [],
     ...(notifications.receivers?.role ?? NO_ROLE),

@@ -1,7 +1,7 @@
 /** Creates the duties of a leader. They run only while this server leads. */
 import { messageOf } from "../../errors/index.ts";
 import type { Delegate, RpcPool } from "../../rpc/index.ts";
-import type { BackupSchedule } from "../backup/index.ts";
+import type { ServerBackups } from "../backup/index.ts";
 import { createBootstrapEntries, migrateIntentions, valueOf } from "../endpoints/index.ts";
 import { OldServers } from "../gates/old-servers.ts";
 import { LeaderLoop, type LeaderLoopOptions } from "../leader/leader-loop.ts";
@@ -28,7 +28,7 @@ interface LeaderOptions {
   readonly ca: MaintainedCa | undefined;
   readonly peering: Pick<PeeringParts, "lead"> | undefined;
   readonly verifier: Verifier;
-  readonly backups: BackupSchedule | undefined;
+  readonly backups: ServerBackups | undefined;
 }
 
 export interface Leader {

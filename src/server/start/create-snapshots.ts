@@ -6,7 +6,7 @@ import { requireAccess } from "../../acl/index.ts";
 import { LimitLog } from "../../limits/index.ts";
 import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
 import { useOfToken } from "../../rpc/top/index.ts";
-import { BackupSchedule } from "../backup/index.ts";
+import { ServerBackups } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
@@ -89,22 +89,17 @@ export function createSnapshots(
  * @returns undefined if no backups are configured
  */
 export function createBackups(
-  { platform, logger, config, nodeId }: ServerSetup,
+  { platform, logger, config, nodeId, scope }: ServerSetup,
   { store, consensus }: { store: Store; consensus: Consensus },
   capture: ServerSnapshots["capture"],
-): BackupSchedule | undefined {
+): ServerBackups | undefined {
   const { path, s3, ...schedule } = config.backup;
   if (path === "" && s3 === "") return undefined;
 
   // The log does not record a restore, and the leader can fail before it has saved a backup. So
   // every snapshot that a server loads counts as one, including that of a restart.
   let restoredIndex = 0;
-  store.observe({
-    applied: () => false,
-    restored: () => void (restoredIndex = consensus.snapshot.index),
-  });
-
-  return new BackupSchedule({
+  const backups = new ServerBackups({
     ...schedule,
     platform,
     logger: logger.named("backup"),
@@ -114,8 +109,29 @@ export function createBackups(
     serverIds: () => consensus.members.map(({ id }) => id),
     restoredIndex: () => restoredIndex,
     appliedIndex: () => consensus.appliedIndex,
+    dataDir: config.devMode ? "" : config.dataDir,
+    isCurrent: () => consensus.condition.kind === "current",
     capture,
   });
+
+  // The new state can be captured only after the current step of Raft has ended.
+  let timer = platform.clock.after(0, () => backups.serverChanged());
+  const onChange = (): void => {
+    timer[Symbol.dispose]();
+    timer = platform.clock.after(0, () => backups.serverChanged());
+  };
+  store.observe({
+    applied: () => false,
+    restored() {
+      restoredIndex = consensus.snapshot.index;
+      onChange();
+    },
+  });
+  scope.use(backups);
+  scope.defer(() => timer[Symbol.dispose]());
+  scope.use(consensus.subscribe(onChange));
+  scope.use(consensus.onCondition(onChange));
+  return backups;
 }
 
 export function createVerifier(

@@ -2,7 +2,7 @@
 import { NO_BACKUPS, type Verification } from "../../model/index.ts";
 import { onThreads, OrderedFailover, pause } from "../../platform/index.ts";
 import { outcomeOf, type RpcPool } from "../../rpc/index.ts";
-import type { BackupSchedule } from "../backup/index.ts";
+import type { ServerBackups } from "../backup/index.ts";
 import {
   AgentTasks,
   MissedRestores,
@@ -43,7 +43,7 @@ interface EndpointOptions {
   readonly usage: ServerUsage;
   readonly notifications: ServerNotifications;
   readonly verifier: Verifier;
-  readonly backups: BackupSchedule | undefined;
+  readonly backups: ServerBackups | undefined;
 }
 
 export function createEndpointContext(
@@ -162,17 +162,14 @@ function createReports(setup: ServerSetup, options: EndpointOptions): Reports {
   } = options;
   const { clock } = setup.platform;
   return {
-    backups: async () => {
-      if (backups !== undefined) await pause(clock, NEW_LEADER_MS, backups.firstRound);
-      return backups?.status ?? NO_BACKUPS;
-    },
+    backups: async () => (await backups?.readStatus(NEW_LEADER_MS)) ?? NO_BACKUPS,
     serverHealth: async () => {
       await pause(clock, NEW_LEADER_MS, leader.routines.firstHealthCheck);
       return leader.routines.serverStates;
     },
     storage: () => quota.usage,
     servers: (args) =>
-      reportServers({ ...setup, store, consensus, rpc, usage, notifications }, args),
+      reportServers({ ...setup, store, consensus, rpc, usage, notifications, backups }, args),
     testReceivers: (args) => notifications.test(args),
     top: async (query, signal, caller) => {
       const { recordServers } = await onThreads(clock, import("../reports/record-servers.ts"));

@@ -293,8 +293,7 @@ class ReportBuilder {
   /**
    * Judges whether one record was used in the period of the report.
    *
-   * @param unseenUse returns why the record may be in use anyway. It can be expensive, and is called
-   *   only for a record without a use.
+   * @param unseenUse returns why a record without a use may still be needed. It can be expensive.
    */
   #verdict(
     Kind: UsageKind,

@@ -333,7 +333,7 @@ export class ServerUsage implements AsyncDisposable {
     }
   }
 
-  /** @param hasLosses whether it includes the lost services and expired tokens, which can be many */
+  /** @param hasLosses whether it includes the lost services and the expired tokens */
   #summary(hasLosses = false): string {
     const { runs, floorMs } = this.#runs;
     const runId = this.#isEnabled ? this.#run.id : "";

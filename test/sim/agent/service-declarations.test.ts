@@ -15,8 +15,9 @@ function hasInstance(value: unknown, seen = new Set<unknown>()): boolean {
   seen.add(value);
   const fields = Object.keys((value as { properties?: object }).properties ?? {});
   const has = (...names: string[]): boolean => names.every((name) => fields.includes(name));
-  if (has("Service", "Port") || has("ServicePort") || has("CheckID", "ServiceName", "Status"))
+  if (has("Service", "Port") || has("ServicePort") || has("CheckID", "ServiceName", "Status")) {
     return true;
+  }
   return Object.values(value).some((inner) => hasInstance(inner, seen));
 }
 

@@ -85,6 +85,12 @@ function BackupState({ status }: { readonly status: BackupStatus }) {
         {text}
       </p>
       {LastError !== "" && <p class="field-error">{LastError}</p>}
+      {status.Healthy &&
+        topic?.Problems.map(({ ID, Text }) => (
+          <p key={ID} class="field-error">
+            {Text}
+          </p>
+        ))}
       <p class="detail">{Newest === "" ? Location : `${Newest} in ${Location}`}</p>
     </div>
   );

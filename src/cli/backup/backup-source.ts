@@ -52,7 +52,9 @@ export async function findBackups(context: CommandContext): Promise<BackupSource
 
   const best = status && mostCompleteBackup(ofLeader(backups, status));
   let warning = status && describeDoubt(status, best?.index ?? 0);
-  if (warning !== undefined && best !== undefined && (await isNewestOfServer(context, best))) {
+  // The backup of a follower can be from before a restore that has not reached it yet.
+  const mayBeCurrent = status?.Healthy && best !== undefined && best.index >= status.RestoredIndex;
+  if (warning !== undefined && mayBeCurrent && (await isNewestOfServer(context, best))) {
     warning = undefined;
   }
   if (warning !== undefined) {

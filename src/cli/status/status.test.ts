@@ -53,7 +53,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
     Backups       ok        The newest backup is 30 s old.
     Certificates  ok        The servers do not use certificates
     Quota         ok        16.2 kB of 1.07 GB used (0%).
-    Disks         ok        s2 has the least free space: 50 GB
+    Disks         ok        s1 has the least free space: 50 GB
 
     Server  Address   Role    Condition
     s1      10.0.0.1  voter   current

@@ -125,7 +125,7 @@ describe("usage in the web UI", () => {
     await using opened = await cluster.visit(`services/${HUB}`);
     const { page } = opened;
     await page.getByRole("link", { name: "Usage" }).click();
-    await page.getByText("Used in the last 30 days.").waitFor();
+    await page.getByText("Looked up in the last 30 days.").waitFor();
     await page.getByRole("row", { name: /\(your token\)/ }).waitFor();
     await page.getByText(/^Recorded since .* by 1 of 1 server\./).waitFor();
     expect(await faultsOfLooks(opened, "usage-service")).toEqual([]);

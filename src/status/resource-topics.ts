@@ -43,8 +43,9 @@ function failedBackups(id: string, prefix: string, status: BackupStatus): Proble
 /** Finds out whether a recent backup outlives the loss of one disk, if the leader has one. */
 function judgeCopies(ofLeader: BackupStatus, { reports }: Facts): Problem[] {
   const isSeparate = ofLeader.IsSeparate || ofLeader.Location.startsWith("s3:");
-  if (reports.error !== undefined)
+  if (reports.error !== undefined) {
     return isSeparate ? [] : [unreadFact("backups:unknown", reports)];
+  }
 
   // An agent of Rollcall 3.0 sends no `Backup`.
   const writers = (reports.value.Servers ?? []).filter(

@@ -59,8 +59,9 @@ test("a follower's own newest backup is no reason for a warning", async () => {
   const [follower = leader] = cluster.servers.filter((one) => one !== leader);
   await cluster.clock.run(5000);
   await leader.call("PUT /v1/kv/a", "b");
-  for (const { name } of await filesOf(follower))
+  for (const { name } of await filesOf(follower)) {
     await follower.disk.remove(`/data/backups/${name}`);
+  }
   await cluster.restart(follower);
   await cluster.clock.run(15_000);
 

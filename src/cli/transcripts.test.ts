@@ -45,7 +45,8 @@ describe.each(transcripts)("$name", ({ runs }) => {
     const { stderr } = hasAdvice ? await runScripted({ ...input, isCalledAsConsul: true }) : actual;
     expect({
       requests: actual.requests.map(({ request, body }) => ({
-        request,
+        // Consul has no check-and-set for ACL records, and ignores the parameter.
+        request: request.replace(/(?<=^PUT \/v1\/acl\/.*)\?cas=\d+$/, ""),
         body: comparable(request, body),
       })),
       exitCode: actual.exitCode,

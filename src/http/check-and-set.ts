@@ -8,7 +8,7 @@ import type { Parameters } from "./route.ts";
 export const CAS_PARAMETERS: Parameters = {
   cas: {
     description:
-      "Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. Agents that run Consul or Rollcall 3 ignore it.",
+      "Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error.",
     type: "integer",
   },
 };

@@ -11,7 +11,7 @@ export interface RuleFault {
   /** The offsets of the faulty word, if they are known. */
   readonly range?: Token["range"];
   readonly text: string;
-  /** Whether the servers refuse the policy. Otherwise the fault is a warning. */
+  /** Whether the policy cannot be saved. Otherwise the fault is a warning. */
   readonly isRefused: boolean;
 }
 
@@ -162,14 +162,17 @@ export function findRuleFaults(rules: string): readonly RuleFault[] {
   return [...byWord.values()].toSorted((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
 }
 
+const prefixRuleOf = ({ kind, name }: Grant): string =>
+  `${kind.replace("_prefix", "")}_prefix "${name.text.replace(/\*.*/s, "")}"`;
+
 /** Warns about a name that looks like a pattern, but matches only itself. */
-function faultOfName({ kind, name }: Grant): RuleFault | undefined {
-  const resource = kind.replace("_prefix", "");
-  const prefixRule = `${resource}_prefix "${name.text.replace(/\*.*/s, "")}"`;
+function faultOfName(grant: Grant): RuleFault | undefined {
+  const { kind, name } = grant;
+  const prefixRule = prefixRuleOf(grant);
   if (name.text.includes("*")) {
     return warning(name, `* is not a wildcard in rules. Did you mean ${prefixRule}?`);
   }
-  if (kind === resource && /(^|\/)$/.test(name.text)) {
+  if (!kind.endsWith("_prefix") && /(^|\/)$/.test(name.text)) {
     return warning(name, `This rule matches only the exact name. Did you mean ${prefixRule}?`);
   }
   return undefined;
@@ -199,6 +202,28 @@ export function findIneffectiveRules(rules: string): readonly RuleFault[] {
     ...findRuleFaults(rules).filter(({ isRefused }) => !isRefused),
     ...denials.flatMap((grant) => faultOfName(grant) ?? []),
   ];
+}
+
+/**
+ * Returns the deny rules that the servers accept, but that deny nothing, or only a name that looks
+ * like a pattern. The command line and the web UI refuse them. A policy that also has the prefix
+ * rule for such a name is taken at its word.
+ */
+export function findIneffectiveDenials(rules: string): readonly RuleFault[] {
+  const { settings } = parseSettings(rules);
+  const grants = grantsOf(settings);
+  const complete = new Set(grants.map(({ name }) => name));
+  const prefixRules = new Set(grants.map(({ kind, name }) => `${kind} "${name.text}"`));
+  const denials = settings.filter(({ value }) => wordOf(value) === "deny");
+  const levels = new Set(denials.map(({ value }) => value?.range));
+  const faults = [
+    ...denials.flatMap((setting) => faultOf(setting, complete) ?? []),
+    ...findOverridden(settings).filter(({ range }) => levels.has(range)),
+    ...grantsOf(denials)
+      .filter((grant) => !prefixRules.has(prefixRuleOf(grant)))
+      .flatMap((grant) => faultOfName(grant) ?? []),
+  ].filter(({ isRefused }) => !isRefused);
+  return [...new Map(faults.map((one) => [one.range, { ...one, isRefused: true }])).values()];
 }
 
 /** Returns warnings about valid rules that probably grant more or less than their author wants. */

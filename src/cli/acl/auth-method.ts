@@ -27,7 +27,7 @@ import {
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
-import { defineKind, readRecord, requireSelector, writeRecord } from "./record-kind.ts";
+import { defineKind, requireSelector, updateRecord, writeRecord } from "./record-kind.ts";
 import {
   formatField,
   formatMetadata,
@@ -51,10 +51,10 @@ const optionalField = (label: string, value: string, columns?: number): readonly
 const authMethodKind = defineKind({
   name: "auth method",
   list: (api, query) => api.call("GET /v1/acl/auth-methods", { query }),
-  read: (api, path) => api.callIfFound("GET /v1/acl/auth-method/:method", { path }),
-  readByName: (api, path) => api.callIfFound("GET /v1/acl/auth-method/:method", { path }),
+  read: (api, path, query) => api.callIfFound("GET /v1/acl/auth-method/:method", { path, query }),
+  readByName: (api, path, query) => api.callIfFound("GET /v1/acl/auth-method/:method", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/auth-method", { body }),
-  update: (api, path, body) => api.call("PUT /v1/acl/auth-method/:method", { path, body }),
+  update: (api, path, body, query) => api.call("PUT /v1/acl/auth-method/:method", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/auth-method/:method", { path }),
   schema: AclAuthMethod,
   entry: AclAuthMethodListStub,
@@ -157,14 +157,13 @@ const parseConfig = async (json: string): Promise<Config> => unmarshalJson(json,
 /**
  * Returns the settings in the flags.
  *
- * @param current the settings of an existing auth method: flags replace single ones. Undefined: the
- *   flags must contain all
+ * @param isPartial whether the flags may omit settings, because the auth method has them already
  */
 async function readConfig(
   context: CommandContext,
   type: string,
   texts: { readonly conflict: string; readonly invalid: string },
-  current?: Config,
+  isPartial = false,
 ): Promise<Config> {
   const { flags } = context;
   if (flags.text("config") !== "") {
@@ -173,12 +172,12 @@ async function readConfig(
     const json = await readText(flags.text("config"), context, prefix);
     return await prefixErrors(texts.invalid, parseConfig(json));
   }
-  if (type !== "kubernetes") return current ?? null;
+  if (type !== "kubernetes") return null;
   const missing = KUBERNETES.find(([name]) => flags.text(name) === "");
-  if (current === undefined && missing !== undefined) {
+  if (!isPartial && missing !== undefined) {
     throw new Failure(`Missing required '-${missing[0]}' flag`);
   }
-  return { ...current, ...(await readKubernetesConfig(context)) };
+  return await readKubernetesConfig(context);
 }
 
 export const aclAuthMethodCreate: Command = {
@@ -252,32 +251,32 @@ Usage: rollcall acl auth-method update -name NAME [options]
     requireSelector(authMethodKind, "update", context);
     using api = await openAclApi(context);
     const name = flags.text("name");
-    const errorPrefix = "Error when retrieving current auth method";
-    const current = await readRecord(api, authMethodKind, name, "name", errorPrefix);
     const isMerged = !flags.bool("no-merge");
     const given = newMethod(context);
     const texts = {
       conflict: "Cannot use command line arguments with '-config' flag",
       invalid: "Error parsing JSON for auth method config",
     };
-    const Config = await readConfig(
-      context,
-      current.Type,
-      texts,
-      isMerged ? current.Config : undefined,
-    );
-    const method = isMerged
-      ? {
+    let reading: Promise<Config> | undefined;
+    const updated = await updateRecord(context, api, authMethodKind, {
+      key: name,
+      by: "name",
+      readError: "Error when retrieving current auth method",
+      writeError: `Error updating auth method "${name}"`,
+      async change(current) {
+        const Config = await (reading ??= readConfig(context, current.Type, texts, isMerged));
+        if (!isMerged) return { ...given, Type: current.Type, Config };
+        const merged = Config === null ? current.Config : { ...current.Config, ...Config };
+        return {
           ...current,
           MaxTokenTTL: given.MaxTokenTTL || current.MaxTokenTTL,
           DisplayName: given.DisplayName || current.DisplayName,
           Description: given.Description || current.Description,
           TokenLocality: given.TokenLocality || current.TokenLocality,
-          Config,
-        }
-      : { ...given, Type: current.Type, Config };
-    const prefix = `Error updating auth method "${name}"`;
-    const updated = await writeRecord(api, authMethodKind, method, prefix, name);
+          Config: flags.text("config") === "" ? merged : Config,
+        };
+      },
+    });
     printRecord(context, authMethodKind, updated);
     return 0;
   },

@@ -3,7 +3,8 @@
  * permissions to logins.
  */
 import { AclBindingRule } from "../../model/index.ts";
-import type { Command } from "../base/command.ts";
+import { formatCommandUsage } from "../base/command-usage.ts";
+import { Failure, type Command } from "../base/command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import {
   createDeleteCommand,
@@ -12,7 +13,7 @@ import {
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
-import { defineKind, readRecord, requireSelector, selectedId, writeRecord } from "./record-kind.ts";
+import { defineKind, requireSelector, selectedId, updateRecord, writeRecord } from "./record-kind.ts";
 import {
   formatField,
   formatMetadata,
@@ -38,9 +39,9 @@ const bindingRuleKind = defineKind({
   name: "binding rule",
   describeUnknownId: (prefix) => `no such rule ID with prefix: ${prefix}: ACL not found`,
   list: (api, query) => api.call("GET /v1/acl/binding-rules", { query }),
-  read: (api, path) => api.callIfFound("GET /v1/acl/binding-rule/:rule", { path }),
+  read: (api, path, query) => api.callIfFound("GET /v1/acl/binding-rule/:rule", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/binding-rule", { body }),
-  update: (api, path, body) => api.call("PUT /v1/acl/binding-rule/:rule", { path, body }),
+  update: (api, path, body, query) => api.call("PUT /v1/acl/binding-rule/:rule", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/binding-rule/:rule", { path }),
   schema: AclBindingRule,
   entry: AclBindingRule,
@@ -154,14 +155,17 @@ Usage: rollcall acl binding-rule update -id ID [options]
     const given = newRule(flags);
     using api = await openAclApi(context);
     const id = await selectedId(api, bindingRuleKind, flags);
-    const current = await readRecord(api, bindingRuleKind, id);
-    const missing = flags.bool("no-merge") ? missingFlag(flags) : undefined;
-    if (missing !== undefined) {
-      return failWithHelp(context, aclBindingRuleUpdate, `Missing required '-${missing}' flag`);
-    }
-    const rule = flags.bool("no-merge")
-      ? { ...given, ID: id, AuthMethod: current.AuthMethod }
-      : {
+    const updated = await updateRecord(context, api, bindingRuleKind, {
+      key: id,
+      writeError: `Error updating binding rule "${id}"`,
+      change(current) {
+        if (flags.bool("no-merge")) {
+          const missing = missingFlag(flags);
+          if (missing === undefined) return { ...given, ID: id, AuthMethod: current.AuthMethod };
+          const usage = formatCommandUsage(aclBindingRuleUpdate).replace(/\n$/, "");
+          throw new Failure(`Missing required '-${missing}' flag\n${usage}`);
+        }
+        return {
           ...current,
           Description: given.Description || current.Description,
           // Without the flag, the rule keeps its type instead of getting the default.
@@ -170,8 +174,8 @@ Usage: rollcall acl binding-rule update -id ID [options]
           BindVars: given.BindVars ?? current.BindVars,
           Selector: flags.has("selector") ? given.Selector : current.Selector,
         };
-    const prefix = `Error updating binding rule "${id}"`;
-    const updated = await writeRecord(api, bindingRuleKind, rule, prefix, id);
+      },
+    });
     printRecord(context, bindingRuleKind, updated);
     return 0;
   },

@@ -34,9 +34,9 @@ export async function findPolicy(api: ApiClient, name: string): Promise<Policy |
 export const policyKind = defineKind({
   name: "policy",
   list: (api, query) => api.call("GET /v1/acl/policies", { query }),
-  read: (api, path) => api.call("GET /v1/acl/policy/:policy", { path }),
+  read: (api, path, query) => api.call("GET /v1/acl/policy/:policy", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/policy", { body }),
-  update: (api, path, body) => api.call("PUT /v1/acl/policy/:policy", { path, body }),
+  update: (api, path, body, query) => api.call("PUT /v1/acl/policy/:policy", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/policy/:policy", { path }),
   schema: Policy,
   entry: AclPolicyListStub,

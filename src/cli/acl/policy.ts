@@ -1,5 +1,5 @@
 /** `rollcall acl policy`: creates, reads, updates, lists and deletes policies. */
-import { findIneffectiveRules } from "../../status/index.ts";
+import { findIneffectiveDenials, findIneffectiveRules } from "../../status/index.ts";
 import {
   Failure,
   prefixErrors,
@@ -8,14 +8,14 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag, type CommandFlag } from "../base/flags.ts";
-import { findPolicy, policyKind } from "./policy-kind.ts";
+import { findPolicy, policyKind, type Policy } from "./policy-kind.ts";
 import {
   createDeleteCommand,
   createListCommand,
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
-import { readRecord, requireSelector, selectedId, writeRecord } from "./record-kind.ts";
+import { readRecord, requireSelector, selectedId, updateRecord, writeRecord } from "./record-kind.ts";
 import { openAclApi, outputFlags, printRecord } from "./record-output.ts";
 
 const idFlag = flag("text", "id", "Policy ID, or a unique prefix of the ID.");
@@ -49,6 +49,19 @@ function warnAboutRules({ stderr }: CommandContext, rules: string): void {
   }
 }
 
+/**
+ * Returns the rules, unless they would allow what their author means to deny.
+ *
+ * @throws {Failure}
+ */
+function requireEffectiveDenials(rules: string): string {
+  const lines = findIneffectiveDenials(rules).map(({ line, text }) => `  line ${line}: ${text}`);
+  if (lines.length === 0) return rules;
+  throw new Failure(
+    `The policy was not saved, because a deny rule has no effect. Fix or remove it:\n${lines.join("\n")}`,
+  );
+}
+
 export const aclPolicyCreate: Command = {
   name: "acl policy create",
   usage: `
@@ -65,7 +78,7 @@ Usage: rollcall acl policy create -name NAME [options]
     const Name = flags.text("name");
     if (Name === "") return failWithHelp(context, aclPolicyCreate, "Missing require '-name' flag");
     using api = await openAclApi(context);
-    const Rules = await readRules(context);
+    const Rules = requireEffectiveDenials(await readRules(context));
     const policy = {
       ID: "",
       Name,
@@ -112,22 +125,24 @@ Usage: rollcall acl policy update [options]
     const rules = flags.has("rules")
       ? await readText(flags.text("rules"), context, "Error loading data source:")
       : undefined;
-    const current = flags.bool("no-merge") ? undefined : await readRecord(api, policyKind, id);
-    const policy = {
+    const change = (current?: Policy): Policy => ({
       ID: id,
       Name: flags.has("name") ? flags.text("name") : (current?.Name ?? ""),
       Description: flags.has("description")
         ? flags.text("description")
         : (current?.Description ?? ""),
-      Rules: rules ?? current?.Rules ?? "",
+      Rules: requireEffectiveDenials(rules ?? current?.Rules ?? ""),
       Datacenters: datacentersIn(context) ?? current?.Datacenters ?? null,
       Hash: null,
       CreateIndex: 0,
       ModifyIndex: 0,
-    };
-    const prefix = `Error updating policy "${id}"`;
-    printRecord(context, policyKind, await writeRecord(api, policyKind, policy, prefix, id));
-    warnAboutRules(context, policy.Rules);
+    });
+    const writeError = `Error updating policy "${id}"`;
+    const updated = await (flags.bool("no-merge")
+      ? writeRecord(api, policyKind, change(), writeError, id)
+      : updateRecord(context, api, policyKind, { key: id, writeError, change }));
+    printRecord(context, policyKind, updated);
+    warnAboutRules(context, updated.Rules);
     return 0;
   },
 };

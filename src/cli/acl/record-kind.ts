@@ -3,6 +3,7 @@ import type { Api, QueryOf } from "../../api/index.ts";
 import { refused } from "../../errors/index.ts";
 import { jsonEncoder, list, type Static, type TSchema } from "../../model/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
+import { retryEdit, type Edit, type EditQuery } from "../api/retry-edit.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import type { CommandFlags } from "../base/flags.ts";
 
@@ -16,11 +17,11 @@ export interface KindDescription<T extends TSchema, S extends TSchema> {
   readonly describeUnknownId?: (prefix: string) => string;
   readonly list: (api: Api, query: ListQuery) => Promise<readonly Static<S>[] | null>;
   /** Reads the record with the ID or name `path`. Without a result, the command words the error. */
-  readonly read: (api: Api, path: string) => Promise<Static<T> | undefined>;
+  readonly read: (api: Api, path: string, query?: Edit["query"]) => Promise<Static<T> | undefined>;
   /** Reads a record by its name, if the API can. */
   readonly readByName?: KindDescription<T, S>["read"];
   readonly create: (api: Api, body: string) => Promise<Static<T>>;
-  readonly update: (api: Api, path: string, body: string) => Promise<Static<T>>;
+  readonly update: (api: Api, path: string, body: string, query: EditQuery) => Promise<Static<T>>;
   readonly remove: (api: Api, path: string) => Promise<unknown>;
   readonly schema: T;
   /** Schema of the entries of a list. */
@@ -159,15 +160,51 @@ export async function readRecord<T extends TSchema>(
   errorPrefix = `Error reading ${kind.name} "${key}"`,
 ): Promise<Static<T>> {
   const read = by === "name" ? (kind.readByName ?? kind.read) : kind.read;
-  const found = await prefixErrors(errorPrefix, read(api, key));
-  if (found === undefined) {
-    throw new Failure(`${capitalize(kind.name)} not found with ${by} "${key}"`);
-  }
-  return found;
+  return requireFound(kind, { key, by }, await prefixErrors(errorPrefix, read(api, key)));
+}
+
+interface Selector {
+  readonly key: string;
+  readonly by?: "ID" | "name";
+}
+
+function requireFound<T>(kind: RecordKind, { key, by = "ID" }: Selector, found: T | undefined): T {
+  if (found !== undefined) return found;
+  throw new Failure(`${capitalize(kind.name)} not found with ${by} "${key}"`);
+}
+
+interface Update<R> extends Selector {
+  readonly readError?: string;
+  readonly writeError: string;
+  /** Returns the record to write. It runs again if another client has changed the record. */
+  readonly change: (current: R) => R | Promise<R>;
 }
 
 /**
- * Creates a record, or replaces the one with the ID or name `key`.
+ * Changes the record with the ID or name `key`, and keeps the edits that others make meanwhile.
+ *
+ * @returns the stored record
+ */
+export function updateRecord<T extends TSchema>(
+  context: CommandContext,
+  api: ApiClient,
+  kind: RecordKind<T>,
+  update: Update<Static<T>>,
+): Promise<Static<T>> {
+  const { key, readError = `Error reading ${kind.name} "${key}"`, writeError, change } = update;
+  const failure = `${writeError}: other clients keep changing it. Try again.`;
+  return retryEdit(context, failure, async (edit) => {
+    const found = await prefixErrors(readError, kind.read(api, key, edit.query));
+    const current = requireFound(kind, update, found);
+    const body = `${kind.encode(await change(current))}\n`;
+    const { ModifyIndex } = current as { readonly ModifyIndex: number };
+    const writing = edit.write(ModifyIndex, (query) => kind.update(api, key, body, query));
+    return await prefixErrors(writeError, writing);
+  });
+}
+
+/**
+ * Creates a record, or replaces the one with the ID or name `key` whatever it contains.
  *
  * @returns the stored record
  */
@@ -179,7 +216,7 @@ export async function writeRecord<T extends TSchema>(
   key = "",
 ): Promise<Static<T>> {
   const body = `${encode(record)}\n`;
-  return await prefixErrors(errorPrefix, key === "" ? create(api, body) : update(api, key, body));
+  return await prefixErrors(errorPrefix, key === "" ? create(api, body) : update(api, key, body, {}));
 }
 
 export const capitalize = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

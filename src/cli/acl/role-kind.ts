@@ -13,10 +13,10 @@ const formatDetails = (role: AclRole, withMetadata: boolean): readonly string[] 
 export const roleKind = defineKind({
   name: "role",
   list: (api, query) => api.call("GET /v1/acl/roles", { query }),
-  read: (api, path) => api.callIfFound("GET /v1/acl/role/:role", { path }),
-  readByName: (api, path) => api.callIfFound("GET /v1/acl/role/name/:name", { path }),
+  read: (api, path, query) => api.callIfFound("GET /v1/acl/role/:role", { path, query }),
+  readByName: (api, path, query) => api.callIfFound("GET /v1/acl/role/name/:name", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/role", { body }),
-  update: (api, path, body) => api.call("PUT /v1/acl/role/:role", { path, body }),
+  update: (api, path, body, query) => api.call("PUT /v1/acl/role/:role", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/role/:role", { path }),
   schema: AclRole,
   entry: AclRole,

@@ -15,7 +15,7 @@ import {
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
-import { completeId, readRecord, writeRecord } from "./record-kind.ts";
+import { completeId, updateRecord, writeRecord } from "./record-kind.ts";
 import { openAclApi, outputFlags, printRecord } from "./record-output.ts";
 import { roleKind } from "./role-kind.ts";
 import {
@@ -92,27 +92,25 @@ Usage: rollcall acl role update -id ID [options]
       "Error determining role ID",
       completeId(api, roleKind, flags.text("id")),
     );
-    const current = await readRecord(api, roleKind, id);
     const TemplatedPolicies = [...(given.TemplatedPolicies ?? []), ...(appended ?? [])];
-    const links = { ...(await completeLinks(api, given)), TemplatedPolicies };
     const isReplacing = replaceTemplatedPolicyFlags.some(({ name }) => flags.has(name));
-    const kept = isReplacing ? null : current.TemplatedPolicies;
-    const role = flags.bool("no-merge")
-      ? {
-          ...NEW,
-          ID: id,
-          Name: flags.text("name"),
-          Description: flags.text("description"),
-          ...links,
-        }
-      : {
+    const [Name, Description] = [flags.text("name"), flags.text("description")];
+    const updated = await updateRecord(context, api, roleKind, {
+      key: id,
+      writeError: `Error updating role "${id}"`,
+      async change(current) {
+        const links = { ...(await completeLinks(api, given)), TemplatedPolicies };
+        if (flags.bool("no-merge")) return { ...NEW, ID: id, Name, Description, ...links };
+        const kept = isReplacing ? null : current.TemplatedPolicies;
+        return {
           ...current,
-          Name: flags.text("name") || current.Name,
-          Description: flags.text("description") || current.Description,
+          Name: Name || current.Name,
+          Description: Description || current.Description,
           ...addLinks({ ...current, Roles: null, TemplatedPolicies: kept }, links),
         };
-    const prefix = `Error updating role "${id}"`;
-    printRecord(context, roleKind, await writeRecord(api, roleKind, role, prefix, id));
+      },
+    });
+    printRecord(context, roleKind, updated);
     return 0;
   },
 };

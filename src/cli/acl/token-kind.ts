@@ -77,9 +77,9 @@ const USE_ACCESSOR_ID = "Use the -accessor-id parameter to specify token by Acce
 export const tokenKind = defineKind({
   name: "token",
   list: (api, query) => api.call("GET /v1/acl/tokens", { query }),
-  read: (api, path) => api.call("GET /v1/acl/token/:accessor", { path }),
+  read: (api, path, query) => api.call("GET /v1/acl/token/:accessor", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/token", { body }),
-  update: (api, path, body) => api.call("PUT /v1/acl/token/:accessor", { path, body }),
+  update: (api, path, body, query) => api.call("PUT /v1/acl/token/:accessor", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/token/:accessor", { path }),
   schema: Token,
   entry: TokenEntry,

@@ -16,7 +16,7 @@ import {
 } from "./permission-flags.ts";
 import type { PermissionLinks } from "./permission-links.ts";
 import { createDeleteCommand, createListCommand, requestFlags } from "./record-commands.ts";
-import { fetchList, readRecord, requireSelector, selectedId, writeRecord } from "./record-kind.ts";
+import { fetchList, readRecord, requireSelector, selectedId, updateRecord, writeRecord } from "./record-kind.ts";
 import { isJson, openAclApi, outputFlags, printRecord } from "./record-output.ts";
 import { replaceTemplatedPolicyFlags } from "./templated-policy-flags.ts";
 import { formatListedToken, tokenKind } from "./token-kind.ts";
@@ -122,19 +122,23 @@ Usage: rollcall acl token update -accessor-id ID [options]
     const appended = await readLinks(context, "append-");
     using api = await openAclApi(context);
     const id = await selectedId(api, tokenKind, flags);
-    const readError = "Error when retrieving current token";
-    const current = await readRecord(api, tokenKind, id, "ID", readError);
-    checkLinkFlags(context);
-    const kept = keptLinks(flags, current, given);
-    const token = {
-      ...current,
-      Description: flags.text("description") || current.Description,
-      ...addLinks(
-        addLinks(kept, await completeLinks(api, given)),
-        await completeLinks(api, appended),
-      ),
-    };
-    const updated = await writeRecord(api, tokenKind, token, `Failed to update token ${id}`, id);
+    const updated = await updateRecord(context, api, tokenKind, {
+      key: id,
+      readError: "Error when retrieving current token",
+      writeError: `Failed to update token ${id}`,
+      async change(current) {
+        checkLinkFlags(context);
+        const kept = keptLinks(flags, current, given);
+        return {
+          ...current,
+          Description: flags.text("description") || current.Description,
+          ...addLinks(
+            addLinks(kept, await completeLinks(api, given)),
+            await completeLinks(api, appended),
+          ),
+        };
+      },
+    });
     printRecord(context, tokenKind, updated);
     return 0;
   },

@@ -3,7 +3,8 @@
  * connect to it.
  */
 import { goQuote } from "../../encoding/go/index.ts";
-import { createApiClient, type ApiClient } from "../api/api-client.ts";
+import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
+import { retryEdit, type Edit } from "../api/retry-edit.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -38,7 +39,8 @@ Usage: rollcall connect expose [options]
       "An ingress gateway service",
     );
     if (flags.int("port") === 0) throw new Failure("A port must be provided via the -port flag.");
-    await addService(context, api, gateway, service);
+    const failure = "Ingress config entry was changed while attempting to update, please try again.";
+    await retryEdit(context, failure, (edit) => addService(context, api, edit, { gateway, service }));
     stdout(`Successfully updated config entry for ingress service ${goQuote(gateway)}\n`);
     const isNew = await allow(api, gateway, service);
     const result = isNew ? "Successfully set up intention" : "Intention already exists";
@@ -68,13 +70,17 @@ function readName({ flags }: CommandContext, name: string, noun: string, subject
 async function addService(
   { flags, stdout }: CommandContext,
   api: ApiClient,
-  gateway: string,
-  Name: string,
+  edit: Edit,
+  { gateway, service: Name }: Readonly<Record<"gateway" | "service", string>>,
 ): Promise<void> {
+  // In a secondary datacenter, the first write fails, because the replica has another index.
+  const needsPrimary = edit.isRetry && flags.text("datacenter") === "";
+  const self = needsPrimary ? await readSelfIfAllowed(api) : undefined;
+  const dc = self?.Config.PrimaryDatacenter || undefined;
   const entry = await prefixErrors(
     "Error fetching existing ingress gateway configuration",
     api
-      .request("GET /v1/config/ingress-gateway/:name", { path: gateway })
+      .request("GET /v1/config/ingress-gateway/:name", { path: gateway, query: { dc } })
       .then((response) => (response.status === 404 ? undefined : response.json())),
   );
 
@@ -88,7 +94,7 @@ async function addService(
   }
 
   const previous = existing?.Services?.find((service) => service.Name === Name);
-  if (previous !== undefined) {
+  if (previous !== undefined && !edit.isRetry) {
     stdout(`Updating service definition for ${goQuote(Name)} on listener with port ${Port}\n`);
   }
   const service = { Name, Hosts: flags.has("host") ? flags.list("host") : null };
@@ -100,21 +106,11 @@ async function addService(
     Services,
   });
 
-  const writing = api.call("PUT /v1/config", {
-    query: { cas: entry?.ModifyIndex ?? 0 },
-    body: JSON.stringify({
-      ...entry,
-      Kind: "ingress-gateway",
-      Name: gateway,
-      Listeners,
-      Hash: undefined,
-    }),
-  });
-  if (!(await prefixErrors("Error writing ingress config entry", writing))) {
-    throw new Failure(
-      "Ingress config entry was changed while attempting to update, please try again.",
-    );
-  }
+  const next = { ...entry, Kind: "ingress-gateway", Name: gateway, Listeners, Hash: undefined };
+  const writing = edit.write(entry?.ModifyIndex ?? 0, ({ cas }) =>
+    api.call("PUT /v1/config", { query: { dc, cas }, body: JSON.stringify(next) }),
+  );
+  await prefixErrors("Error writing ingress config entry", writing);
 }
 
 const replaceOrAppend = <T>(

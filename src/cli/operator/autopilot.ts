@@ -2,8 +2,9 @@
 import { formatDuration, goQuote, MILLISECOND } from "../../encoding/go/index.ts";
 import { AutopilotConfig, jsonEncoder } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
+import { retryEdit } from "../api/retry-edit.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
-import { prefixErrors, Failure, type Command } from "../base/command.ts";
+import { prefixErrors, type Command } from "../base/command.ts";
 import { flag, type CommandFlags } from "../base/flags.ts";
 
 const encode = jsonEncoder(AutopilotConfig);
@@ -96,17 +97,15 @@ Usage: rollcall operator autopilot set-config [options]
   async run(context) {
     const { flags, stdout } = context;
     using api = await createApiClient(context);
-    const current = await readConfig(api);
-    const written = await prefixErrors(
-      "Error setting Autopilot configuration",
-      api.call("PUT /v1/operator/autopilot/configuration", {
-        query: { cas: current.ModifyIndex },
-        body: `${encode(withFlags(current, flags))}\n`,
-      }),
-    );
-    if (!written) {
-      throw new Failure("Configuration could not be atomically updated, please try again");
-    }
+    const failure = "Configuration could not be atomically updated, please try again";
+    await retryEdit(context, failure, async (edit) => {
+      const current = await readConfig(api);
+      const body = `${encode(withFlags(current, flags))}\n`;
+      const writing = edit.write(current.ModifyIndex, (query) =>
+        api.call("PUT /v1/operator/autopilot/configuration", { query, body }),
+      );
+      await prefixErrors("Error setting Autopilot configuration", writing);
+    });
     stdout("Configuration updated!\n");
     return 0;
   },

@@ -20,6 +20,7 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { confirmTarget, confirmTargetFlag } from "../api/confirm-target.ts";
+import { retryEdit } from "../api/retry-edit.ts";
 import { printable } from "../output/table.ts";
 import { applyQueryFlags, queryFlags } from "./query-flags.ts";
 import { findQuery, nameArgument } from "./stored-queries.ts";
@@ -89,15 +90,24 @@ Usage: rollcall query update NAME [options]
     }
 
     using api = await createApiClient(context);
-    const query = await defineQuery(context, await findQuery(api, name));
-    if (query.Token === REDACTED_SECRET) {
-      throw new Failure(
-        'The query runs with its own token, and keeping that token requires acl:write. To replace it, pass -file with a "Token" field. An empty value removes it.',
-      );
-    }
+    let reading: Promise<string> | undefined;
+    const failure = "Error updating the query: other clients keep changing it. Try again.";
+    const query = await retryEdit(context, failure, async (edit) => {
+      const stored = await findQuery(api, name);
+      const next = await defineQuery(context, stored, () => (reading ??= readFile(context)));
+      if (next.Token === REDACTED_SECRET) {
+        throw new Failure(
+          'The query runs with its own token, and keeping that token requires acl:write. To replace it, pass -file with a "Token" field. An empty value removes it.',
+        );
+      }
 
-    const update = api.call("PUT /v1/query/:query", { path: query.ID, body: encodeQuery(query) });
-    await prefixErrors("Error updating the query", update);
+      const request = { path: next.ID, body: encodeQuery(next) };
+      const update = edit.write(stored.ModifyIndex, (query) =>
+        api.call("PUT /v1/query/:query", { ...request, query }),
+      );
+      await prefixErrors("Error updating the query", update);
+      return next;
+    });
     context.stdout(`Updated query: ${name}\n`);
     await warnOfUnusableTargets(context, api, query);
     return 0;
@@ -130,13 +140,16 @@ Usage: rollcall query delete NAME [options]
   },
 };
 
+const readFile = (context: CommandContext): Promise<string> =>
+  readText(context.flags.text("file") === "-" ? "-" : `@${context.flags.text("file")}`, context);
+
 /** Returns `base` with the changes from `-file` and the other flags. */
-async function defineQuery(context: CommandContext, base: PreparedQuery): Promise<PreparedQuery> {
+async function defineQuery(context: CommandContext, base: PreparedQuery, read = readFile): Promise<PreparedQuery> {
   const { flags } = context;
   if (!flags.has("file")) return applyQueryFlags(base, flags);
 
   const path = flags.text("file");
-  const reading = readText(path === "-" ? path : `@${path}`, context);
+  const reading = read(context);
   const file = await prefixErrors(`Error reading ${path}`, reading.then(decodeQuery));
   const { ID, Name } = base;
   if (file.Name !== "" && file.Name !== Name) {

@@ -9,6 +9,7 @@ import { deadlineSignal, pause, type Disk } from "../../platform/index.ts";
 import { policyKind, type Policy } from "../acl/policy-kind.ts";
 import { tokenKind, type Token } from "../acl/token-kind.ts";
 import { ApiClient, isTlsFailure } from "../api/api-client.ts";
+import { writeIfUnchanged } from "../api/retry-edit.ts";
 import { readApiConfig } from "../api/api-config.ts";
 import { clientFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
@@ -206,9 +207,10 @@ export class AclConnection implements Disposable {
     );
   }
 
-  /** Replaces the policy that has the same ID, and returns it as stored. */
+  /** Replaces a policy unless it has changed since it was read, and returns it as stored. */
   async updatePolicy(policy: Policy): Promise<Policy> {
-    return await policyKind.update(this.#inTime, policy.ID, policyKind.encode(policy));
+    return await writeIfUnchanged(this.#context, policy.ModifyIndex, (query) =>
+ policyKind.update(this.#inTime, policy.ID, policyKind.encode(policy), query));
   }
 
   /** Returns the service that a prepared query looks up, or "" if there is no such query. */

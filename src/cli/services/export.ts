@@ -11,6 +11,7 @@ import {
   zeroValue,
 } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
+import { retryEdit } from "../api/retry-edit.ts";
 import { clientFlags, partitionFlag, scopeFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -58,6 +59,8 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     const empty = given.find(({ text }) => text.split(",").includes(""));
     if (empty !== undefined) throw new Failure(`Invalid ${empty.field.toLowerCase()} ""`);
     using api = await createApiClient(context);
+    const failure = "Config entry was changed during update. Please try again";
+    await retryEdit(context, failure, async (edit) => {
     const path = `${Kind}/default`;
     const stored = await prefixErrors(
       `Error reading config entry ${path}`,
@@ -73,13 +76,10 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     );
     const next = { Name, Namespace: "", Consumers: [...(known?.Consumers ?? []), ...added] };
     const Services = known ? services.with(services.indexOf(known), next) : [...services, next];
-    const request = api.call("PUT /v1/config", {
-      query: { cas: entry.ModifyIndex },
-      body: jsonEncoder(ENTRY)({ ...entry, Services }),
-    });
-    if (!(await prefixErrors("Error writing config entry", request))) {
-      throw new Failure("Config entry was changed during update. Please try again");
-    }
+const body = jsonEncoder(ENTRY)({ ...entry, Services });
+const writing = edit.write(entry.ModifyIndex, (query) => api.call("PUT /v1/config", { query, body }));
+await prefixErrors("Error writing config entry", writing);
+});
     const to = given.map(({ noun, text }) => `to ${noun} ${goQuote(text)}`).join(" and ");
     context.stdout(`Successfully exported service ${goQuote(Name)} ${to}\n`);
     return 0;

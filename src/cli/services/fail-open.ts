@@ -4,6 +4,7 @@
  */
 import { FAIL_OPEN } from "../../model/index.ts";
 import { createApiClient, readSelfIfAllowed, type ApiClient } from "../api/api-client.ts";
+import { retryEdit, type Edit } from "../api/retry-edit.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -44,12 +45,11 @@ Usage: rollcall services fail-open [options] SERVICE
     // Use the primary datacenter, because it compares the index of a check-and-set write, and the
     // replicated entries in other datacenters have other indexes.
     const self = flags.text("datacenter") === "" ? await readSelfIfAllowed(api) : undefined;
-    const writing = write(api, { name, dc: self?.Config.PrimaryDatacenter ?? "" }, isOn);
-    if (!(await prefixErrors(`Error changing ${Kind}/${name}`, writing))) {
-      throw new Failure(
-        `${Kind}/${name} changed in the meantime. Try again. In a secondary datacenter, specify the primary with -datacenter.`,
-      );
-    }
+    const target = { name, dc: self?.Config.PrimaryDatacenter ?? "" };
+    const failure = `${Kind}/${name} changed in the meantime. Try again. In a secondary datacenter, specify the primary with -datacenter.`;
+    await retryEdit(context, failure, (edit) =>
+      prefixErrors(`Error changing ${Kind}/${name}`, write(api, edit, target, isOn)),
+    );
     stdout(`Fail-open is ${isOn ? "on" : "off"} for ${name}.\n`);
     if (isOn) {
       stdout(`${await prefixErrors("Error checking the effect on DNS", effectOf(api, name))}\n`);
@@ -58,32 +58,30 @@ Usage: rollcall services fail-open [options] SERVICE
   },
 };
 
-/**
- * Deletes an entry that has nothing else.
- *
- * @returns false if the entry has changed since it was read
- */
+/** Sets or removes the mark. Deletes an entry that has nothing else. */
 async function write(
   api: ApiClient,
+  edit: Edit,
   { name, dc }: Readonly<Record<"name" | "dc", string>>,
   isOn: boolean,
-): Promise<boolean> {
+): Promise<void> {
   const inPrimary = { dc: dc || undefined };
   const read = { path: name, query: inPrimary };
   const response = await api.request("GET /v1/config/service-defaults/:name", read);
   const stored = response.status === 404 ? undefined : response.json();
   const { [FAIL_OPEN]: old, ...others } = stored?.Meta ?? {};
-  if (old === (isOn ? "true" : undefined)) return true;
+  if (old === (isOn ? "true" : undefined)) return;
   const Meta = isOn ? { ...others, [FAIL_OPEN]: "true" } : others;
   const entry = { Kind, Name: name, ...stored, Meta };
-  const query = { ...inPrimary, cas: stored?.ModifyIndex ?? 0 };
   const isEmpty = Object.entries(entry).every(
     ([field, value]) => IDENTITY.test(field) || ["{}", '""'].includes(JSON.stringify(value)),
   );
-  const result = await (isEmpty
-    ? api.call("DELETE /v1/config/:kindAndName", { path: `${Kind}/${name}`, query })
-    : api.call("PUT /v1/config", { query, body: JSON.stringify(entry) }));
-  return result !== false;
+  await edit.write<unknown>(stored?.ModifyIndex ?? 0, ({ cas }) => {
+    const query = { ...inPrimary, cas };
+    return isEmpty
+      ? api.call("DELETE /v1/config/:kindAndName", { path: `${Kind}/${name}`, query })
+      : api.call("PUT /v1/config", { query, body: JSON.stringify(entry) });
+  });
 }
 
 async function effectOf(api: ApiClient, name: string): Promise<string> {

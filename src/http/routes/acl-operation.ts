@@ -1,7 +1,8 @@
 /** The common parts of the ACL endpoints. */
 import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { bool, type Static, type TSchema } from "../../model/index.ts";
-import type { QueryMeta } from "../../rpc/index.ts";
+import type { Conditional, QueryMeta } from "../../rpc/index.ts";
+import { CAS_PARAMETERS, CAS_RESPONSES, withCas } from "../check-and-set.ts";
 import {
   DC_PARAMETERS,
   READ_PARAMETERS,
@@ -86,7 +87,7 @@ export interface WritableRecord<T extends TSchema, K extends string> {
   readonly noun: string;
   readonly set: (
     request: HttpRequest,
-    args: WriteOptions & { readonly record: Static<T> },
+    args: WriteOptions & Conditional & { readonly record: Static<T> },
   ) => Promise<Static<T>>;
   readonly remove: (
     request: HttpRequest,
@@ -112,8 +113,16 @@ export function writeOperations<K extends string, T extends TSchema>(
     responses: { 200: { description: `The stored ${noun}`, schema } },
   };
 
-  const respondWith = async (request: HttpRequest, record: Static<T>) =>
-    respond(body(await set(request, { ...writeOptions(request), record })));
+  const replaced = {
+    ...written,
+    query: { ...DC_PARAMETERS, ...CAS_PARAMETERS },
+    responses: { ...written.responses, ...CAS_RESPONSES },
+  };
+
+  const respondWith = async (request: HttpRequest, given: Static<T>) => {
+    const [record, condition] = withCas(request, given as Static<T> & { ModifyIndex: number });
+    return respond(body(await set(request, { ...writeOptions(request), ...condition, record })));
+  };
   const create = async (request: HttpRequest): Promise<HttpResponse> => {
     const record = await readBody(request);
     if (key === "ID" && (record as Readonly<Record<K, string>>)[key] !== "") {
@@ -126,13 +135,14 @@ export function writeOperations<K extends string, T extends TSchema>(
 
   return {
     create: aclOperation({
-      ...written,
+      // Creating a record with the name of an existing one replaces it.
+      ...(key === "Name" ? replaced : written),
       summary: `Create ${articleOf(noun)} ${noun}`,
       permission: "by-server",
       handle: create,
     }),
     update: aclOperation({
-      ...written,
+      ...replaced,
       summary: `Update ${articleOf(noun)} ${noun}`,
       permission: "by-server",
       handle: async (request) => {

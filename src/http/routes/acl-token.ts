@@ -12,7 +12,8 @@ import {
   ZERO_TOKEN,
 } from "../../model/index.ts";
 import type { TokenQuery } from "../../rpc/index.ts";
-import {
+import { CAS_PARAMETERS, CAS_RESPONSES, withCas } from "../check-and-set.ts";
+import { DC_PARAMETERS,
   givenTokenOf,
   queryOptions,
   READ_PARAMETERS,
@@ -130,7 +131,8 @@ const getOwnToken = (request: HttpRequest): Promise<HttpResponse> =>
   respondWithToken(request, { TokenID: givenTokenOf(request), TokenIDType: "secret" });
 
 async function setToken(request: HttpRequest, given: AclToken, Create: boolean) {
-  const args = { ...writeOptions(request), ACLToken: given, Create };
+  const [ACLToken, condition] = withCas(request, given);
+  const args = { ...writeOptions(request), ...condition, ACLToken, Create };
   return respond(tokenBody(await request.context.delegate.call("ACL.TokenSet", args)));
 }
 
@@ -237,11 +239,12 @@ export const aclTokenRoutes = [
     PUT: aclOperation({
       summary: "Update a token, or append `/clone` to create one with the same permissions",
       permission: "by-server",
+      query: { ...DC_PARAMETERS, ...CAS_PARAMETERS },
       requestBody: {
         description: "The token; with `/clone`, only the description is used",
         schema: AclToken,
       },
-      responses: TOKEN_RESPONSE,
+      responses: { ...TOKEN_RESPONSE, ...CAS_RESPONSES },
       handle: putToken,
     }),
     DELETE: aclOperation({

@@ -32,6 +32,7 @@ import {
 } from "../../model/index.ts";
 import {
   answer,
+  casVariant,
   convertedQueryArgs,
   DATACENTER_ARGS,
   listAnswer,
@@ -43,6 +44,7 @@ import {
   TEXT_REPLY,
   unconvertedReply,
   type ReplyCodec,
+  type Conditional,
 } from "./method.ts";
 import { toQuery, type Answer, type QueryOptions } from "./query.ts";
 import { BLOCKING_READ, DELETE, READ, WRITE } from "./traits.ts";
@@ -286,8 +288,9 @@ export const ACL = {
     ),
   }),
   /** Creates or updates a token. `Create`: the given accessor must be unused. */
-  "ACL.TokenSet": method<TokenWrite, AclToken>({
+  "ACL.TokenSet": method<TokenWrite & Conditional, AclToken>({
     ...WRITE,
+    variant: casVariant("ACL.TokenSet"),
     timer: "acl.token.upsert",
     changesPermissions: ({ Create }) => !Create,
     args: TOKEN_WRITE_ARGS,
@@ -337,8 +340,9 @@ export const ACL = {
     reply: listAnswer("Policies", AclPolicy, { index: 1 }),
   }),
   /** Creates a policy if `ID` is empty. */
-  "ACL.PolicySet": method<WriteArgs & { readonly Policy: AclPolicy }, AclPolicy>({
+  "ACL.PolicySet": method<WriteArgs & Conditional & { readonly Policy: AclPolicy }, AclPolicy>({
     ...WRITE,
+    variant: casVariant("ACL.PolicySet"),
     timer: "acl.policy.upsert",
     changesPermissions: () => true,
     args: writeArgs("ACLPolicySetRequest", { Policy: AclPolicy }),
@@ -374,8 +378,9 @@ export const ACL = {
     reply: listAnswer("Roles", AclRole, { index: 1 }),
   }),
   /** Creates a role if `ID` is empty. */
-  "ACL.RoleSet": method<WriteArgs & { readonly Role: AclRole }, AclRole>({
+  "ACL.RoleSet": method<WriteArgs & Conditional & { readonly Role: AclRole }, AclRole>({
     ...WRITE,
+    variant: casVariant("ACL.RoleSet"),
     timer: "acl.role.upsert",
     changesPermissions: () => true,
     args: writeArgs("ACLRoleSetRequest", { Role: AclRole }),
@@ -413,10 +418,11 @@ export const ACL = {
   }),
   /** Creates a rule if `ID` is empty. */
   "ACL.BindingRuleSet": method<
-    WriteArgs & { readonly BindingRule: AclBindingRule },
+    WriteArgs & Conditional & { readonly BindingRule: AclBindingRule },
     AclBindingRule
   >({
     ...WRITE,
+    variant: casVariant("ACL.BindingRuleSet"),
     timer: "acl.bindingrule.upsert",
     args: writeArgs("ACLBindingRuleSetRequest", { BindingRule: AclBindingRule }),
     reply: unconvertedReply(msgpackCodec(AclBindingRule)),
@@ -460,8 +466,9 @@ export const ACL = {
     args: queryArgs({}),
     reply: listAnswer("AuthMethods", AclAuthMethodListStub),
   }),
-  "ACL.AuthMethodSet": method<WriteArgs & { readonly AuthMethod: AclAuthMethod }, AclAuthMethod>({
+  "ACL.AuthMethodSet": method<WriteArgs & Conditional & { readonly AuthMethod: AclAuthMethod }, AclAuthMethod>({
     ...WRITE,
+    variant: casVariant("ACL.AuthMethodSet"),
     timer: "acl.authmethod.upsert",
     args: writeArgs("ACLAuthMethodSetRequest", { AuthMethod: AclAuthMethod }),
     reply: unconvertedReply(msgpackCodec(AclAuthMethod)),

@@ -17,7 +17,9 @@ import {
   requireTemplateSupport,
 } from "./acl-id.ts";
 import type { Logins } from "../login/index.ts";
+import { afterOtherWrites } from "./after-other-writes.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { requireIndex } from "./check-and-set.ts";
 import { markSecrets, markWriterOf } from "./deleted-secrets.ts";
 import { aclOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
@@ -39,17 +41,22 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
     evaluate: ({ acl }) => ({ AuthMethods: acl.authMethods().map(stubOf) }),
     ...AUTH_METHOD_RESULT,
   })),
-  "ACL.AuthMethodSet": async (context, { AuthMethod: given }) => {
+  "ACL.AuthMethodSet": async (context, { AuthMethod: given, isConditional }) => {
     const logins = await aclOf(context).logins();
     const Type = given.Type || (context.store.view().acl.authMethod(given.Name)?.Type ?? "");
     const method = { ...given, Type };
     checkAuthMethod(context, method, logins);
     const fault = await logins.findFault(method);
     if (fault !== undefined) throw refused(`Invalid Auth Method: ${fault}`);
-    // Another request may have created the auth method while its provider responded.
-    checkAuthMethod(context, method, logins);
-    valueOf(await context.apply(aclCommand.setAuthMethod(method)));
-    return context.store.view().acl.authMethod(method.Name) ?? method;
+    // The queue starts only here, so that a slow provider delays no other write.
+    return afterOtherWrites(context, `acl method ${method.Name.toLowerCase()}`, async () => {
+      const stored = () => context.store.view().acl.authMethod(method.Name);
+      if (isConditional) requireIndex("auth method", stored(), method);
+      // Another request may have created the auth method while its provider responded.
+      checkAuthMethod(context, method, logins);
+      valueOf(await context.apply(aclCommand.setAuthMethod(method)));
+      return stored() ?? method;
+    });
   },
   "ACL.AuthMethodDelete": async (context, { AuthMethodName }) => {
     const method = context.store.view().acl.authMethod(AuthMethodName);
@@ -60,7 +67,8 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
     await markSecrets(markWriterOf(context), tokens);
     // Delete the tokens first, so that the request can be repeated if the second command fails.
     await deleteOldTokens(context, method, tokens);
-    valueOf(await context.apply(aclCommand.deleteAuthMethods(AuthMethodName)));
+    const remove = () => context.apply(aclCommand.deleteAuthMethods(AuthMethodName));
+    valueOf(await afterOtherWrites(context, `acl method ${name}`, remove));
     return true;
   },
 

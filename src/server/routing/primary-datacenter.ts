@@ -5,7 +5,7 @@
  */
 import type { AclConfig } from "../../config/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
-import type { Delegate, MethodName, Methods } from "../../rpc/index.ts";
+import type { Conditional, Delegate, MethodName, Methods } from "../../rpc/index.ts";
 import type { TokenResolver } from "../access/index.ts";
 import type { AclView, Store } from "../state/index.ts";
 
@@ -130,6 +130,11 @@ export function secondaryDelegate(options: SecondaryOptions, local: Delegate): D
           hasTokens: tokens?.hasTokens === true,
           allowsLocalTokens: config.enableTokenReplication,
         });
+        // A replica has the indexes of this datacenter, which mean nothing in the primary one.
+        if ((forwarded as Conditional | undefined)?.isConditional) {
+          const text = `Check-and-set needs the primary datacenter "${Datacenter}": read and write the record there`;
+          throw new RollcallError("request/conflict", text);
+        }
         return forwarded === undefined
           ? local.call(method, args, callOptions)
           : primary.call(method, { ...forwarded, Datacenter }, callOptions);

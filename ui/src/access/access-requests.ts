@@ -13,37 +13,37 @@ import { tokenName } from "./token-name.ts";
 /** The requests of each kind. The records have different types, and nearly the same fields. */
 interface Requests {
   readonly read: (api: Client, id: string) => Promise<AccessRecord | undefined>;
-  readonly write: (api: Client, id: string, record: AccessRecord) => Promise<AccessRecord>;
+  readonly write: (api: Client, id: string, record: AccessRecord, options: { readonly cas?: number }) => Promise<AccessRecord>;
   readonly remove: (api: Client, id: string) => Promise<void>;
 }
 export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
   tokens: {
     read: ({ acl }, id) => acl.token.get(id),
-    write: ({ acl }, id, record) =>
+    write: ({ acl }, id, record, options) =>
       id === ""
         ? acl.token.create(record as ACLTokenInput)
-        : acl.token.update(id, record as ACLTokenInput),
+        : acl.token.update(id, record as ACLTokenInput, options),
     remove: ({ acl }, id) => acl.token.delete(id),
   },
   policies: {
     read: ({ acl }, id) => acl.policy.get(id),
-    write: ({ acl }, id, record) =>
+    write: ({ acl }, id, record, options) =>
       id === ""
         ? acl.policy.create(record as ACLPolicyInput)
-        : acl.policy.update(id, record as ACLPolicyInput),
+        : acl.policy.update(id, record as ACLPolicyInput, options),
     remove: ({ acl }, id) => acl.policy.delete(id),
   },
   roles: {
     read: ({ acl }, id) => acl.role.get(id),
-    write: ({ acl }, id, record) =>
+    write: ({ acl }, id, record, options) =>
       id === ""
         ? acl.role.create(record as ACLRoleInput)
-        : acl.role.update(id, record as ACLRoleInput),
+        : acl.role.update(id, record as ACLRoleInput, options),
     remove: ({ acl }, id) => acl.role.delete(id),
   },
   "auth-methods": {
     read: ({ acl }, name) => acl.authMethod.get(name),
-    write: async ({ acl }, name, record) => {
+    write: async ({ acl }, name, record, options) => {
       // The API would replace a method with the same name.
       if (
         name === "" &&
@@ -53,7 +53,7 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
       ) {
         throw new Error(`an auth method named ${record.Name} already exists.`);
       }
-      return acl.authMethod.set(record as ACLAuthMethodInput);
+      return acl.authMethod.set(record as ACLAuthMethodInput, options);
     },
     remove: ({ acl }, name) => acl.authMethod.delete(name),
   },

@@ -4,6 +4,7 @@ import { Link2, Plus } from "lucide-static";
 import { useState } from "preact/hooks";
 import { client, writeObstacle } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
+import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
 import { Card } from "../components/card.tsx";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Dialog } from "../components/dialog.tsx";
@@ -151,10 +152,11 @@ async function saveRule({ BindVars, ...rule }: ACLBindingRule): Promise<void> {
     ...(rule.BindType === "templated-policy" && BindVars?.Name && { BindVars }),
   };
 
+  const conflict = "someone else changed this rule. Reopen it and try again.";
   if (rule.ID === "") await bindingRule.create(fields);
   else if ((await bindingRule.get(rule.ID))?.ModifyIndex === rule.ModifyIndex) {
-    await bindingRule.update(rule.ID, fields);
-  } else throw new Error("someone else changed this rule. Reopen it and try again.");
+    await writeIfUnchanged(rule.ModifyIndex, conflict, (options) => bindingRule.update(rule.ID, fields, options));
+  } else throw new Error(conflict);
   sayChanged(`Saved a binding rule for ${rule.AuthMethod}`);
 }
 

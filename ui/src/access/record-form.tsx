@@ -2,6 +2,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { client, datacenter, writeObstacle } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
+import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
 import { urlOf } from "../navigation/location.ts";
 import type { AccessKind } from "../navigation/routes.ts";
 import { Dialog } from "../components/dialog.tsx";
@@ -24,6 +25,7 @@ import { DependentList } from "./dependent-list.tsx";
 import { LinkList } from "./link-list.tsx";
 import {
   faultOfRefusal,
+  findIneffectiveDenials,
   findRuleFaults,
   findRuleRisks,
   type RuleFault,
@@ -53,6 +55,14 @@ interface RecordFormProps {
   readonly onSaved: (written: AccessRecord) => void;
 }
 
+/** Returns the faults of edited rules. A deny rule without effect is refused, not only marked. */
+function faultsOfDraft(rules: string): readonly RuleFault[] {
+  const denials = findIneffectiveDenials(rules);
+  const refused = new Set(denials.map(({ range }) => range?.[0]));
+  const others = [...findRuleFaults(rules), ...findRuleRisks(rules)];
+  return [...denials, ...others.filter(({ range }) => !refused.has(range?.[0]))];
+}
+
 export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormProps) {
   const isNew = id === "";
   const isReadOnly = obstacle !== "";
@@ -64,10 +74,7 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
 
   const refusal = faultOfRefusal(problem);
   const faults = useMemo(
-    () =>
-      refusal
-        ? [refusal]
-        : [...findRuleFaults(draft.rules), ...(isReadOnly ? [] : findRuleRisks(draft.rules))],
+    () => (refusal ? [refusal] : isReadOnly ? findRuleFaults(draft.rules) : faultsOfDraft(draft.rules)),
     [draft.rules, problem, isReadOnly],
   );
 
@@ -88,9 +95,8 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
   const save = async (): Promise<void> => {
     const api = client.peek();
     const current = isNew ? {} : await REQUESTS[kind].read(api, id);
-    if (current?.ModifyIndex !== record.ModifyIndex) {
-      throw new Error("someone else changed it. Reload the page.");
-    }
+    const conflict = "someone else changed it. Reload the page.";
+    if (current?.ModifyIndex !== record.ModifyIndex) throw new Error(conflict);
 
     const fields = {
       ...current,
@@ -98,7 +104,10 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
       ...(scope.isLocal && { Local: true }),
       ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
     };
-    onSaved(await REQUESTS[kind].write(api, id, fields as AccessRecord));
+    const written = await writeIfUnchanged(record.ModifyIndex ?? 0, conflict, (options) =>
+      REQUESTS[kind].write(api, id, fields as AccessRecord, options),
+    );
+    onSaved(written);
   };
 
   const before = draftText(kind, saved);

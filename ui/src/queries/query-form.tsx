@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
 import { reloadQueries } from "../api/live-query.ts";
 import { useWriteObstacle } from "../api/permission.ts";
+import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
 import { Findings } from "../components/findings.tsx";
 import { sayChanged } from "../components/messages.tsx";
 import { applyDraft, type QueryDraft } from "./query-draft.ts";
@@ -57,7 +58,6 @@ export function QueryForm({ stored, draft, onSaved, onCancel, children }: QueryF
         <button type="button" onClick={onCancel}>
           Cancel
         </button>
-        {stored !== undefined && <small class="end">Query edits can't be undone.</small>}
       </div>
     </form>
   );
@@ -69,10 +69,8 @@ async function saveQuery(stored: PreparedQuery | undefined, draft: QueryDraft): 
   const next = applyDraft(stored, draft);
   if (stored === undefined) return await query.create(next);
 
-  // The API has no check-and-set for queries. This catches edits made while the form was open.
-  if ((await query.get(stored.ID))?.ModifyIndex !== stored.ModifyIndex) {
-    throw new Error("Someone else changed this query. Reopen the dialog to see their version.");
-  }
-  await query.update(stored.ID, next);
+  const conflict = "Someone else changed this query. Reopen the dialog to see their version.";
+  if ((await query.get(stored.ID))?.ModifyIndex !== stored.ModifyIndex) throw new Error(conflict);
+  await writeIfUnchanged(stored.ModifyIndex, conflict, (options) => query.update(stored.ID, next, options));
   return stored.ID;
 }

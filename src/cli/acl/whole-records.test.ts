@@ -83,6 +83,19 @@ test("counts hidden keys only in a request that the token sees, and equally for 
   expect(await omittedFor("kind=key")).toEqual([]);
 });
 
+test("the next page of a request follows the permissions and the purges of its own time", async () => {
+  const token = await lab.tokenWith("pages", 'key_prefix "pages/b" { policy = "write" }');
+  await setKeys("pages/a", "pages/b1", "pages/b2");
+  await lab.call("DELETE kv/pages/?recurse");
+  const query = `values&limit=1&request=${(await lastChange("kind=key")).Index}`;
+  const second = `${query}&before=${(await history(query)).Next}`;
+  expect((await history(second, token)).Changes).toMatchObject([{ Name: "pages/b2" }]);
+  expect((await history(second)).Changes).toMatchObject([{ Name: "pages/b1", Previous: {} }]);
+
+  expect(await lab.run(["history purge", "-yes", "pages/b1"])).toMatchObject([{ exitCode: 0 }]);
+  expect((await history(second)).Changes?.[0]).not.toHaveProperty("Previous");
+});
+
 test("restores an intention with its ID, metadata and times", async () => {
   const intention = {
     SourceName: "web",

@@ -2,7 +2,7 @@
  * Reads one page of the history: merges the journals from the newest index, and selects what the
  * caller asks for and may see.
  */
-import type { ResolvedToken } from "../../acl/index.ts";
+import type { Authorizer, ResolvedToken } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
 import {
@@ -34,6 +34,7 @@ import {
 import {
   SUMMARIZED,
   type ChangeAuthor,
+  type History,
   type Journal,
   type JournalEntry,
 } from "../history/index.ts";
@@ -115,7 +116,25 @@ const ACL_SCHEMAS: Readonly<Record<string, TSchema>> = {
   token: AclTokenLinks,
 };
 
+/** The changes of one request that a reader gets, and the counts of the other keys. */
+interface Selection {
+  readonly visible: (readonly [JournalEntry, RecordedChange])[];
+  readonly omitted: readonly OmittedKeys[];
+}
+
+/**
+ * The selection of the last request that was read by its index and did not fit on a page. Without
+ * it, each page would decode all changes again, and the cost of an undo would grow with the square
+ * of its keys.
+ */
+const unfinished = new WeakMap<
+  History,
+  Readonly<{ key: string; authorizer: Authorizer | undefined; selection: Selection }>
+>();
+
 class PageReader {
+  /** Is equal for the pages of one filter, unless values were purged between them. */
+  readonly #key: string;
   readonly #request: PageRequest;
   readonly #changes: StateChange[] = [];
   readonly #gaps: HistoryGap[] = [];
@@ -127,6 +146,9 @@ class PageReader {
 
   constructor(request: PageRequest) {
     this.#request = request;
+    const { Kinds, Prefix, Service, Request } = request.filter;
+    const { clearCount } = request.context.history;
+    this.#key = JSON.stringify([clearCount, Kinds, Prefix, Service, Request]);
     this.#hadAccess = pastAccessOf(request.caller, request.context.store.view().acl);
   }
 
@@ -181,7 +203,7 @@ class PageReader {
 
   /** Returns the cursor of the next page. */
   async #merge(sources: readonly Source[], throughIndex: number, cursor: Cursor): Promise<string> {
-    const { filter, pause } = this.#request;
+    const { filter } = this.#request;
     const indexOf = ({ entries }: Source): number =>
       Math.min(throughIndex, entries.at(-1)?.index ?? 0);
     for (let isFirst = true; ; isFirst = false) {
@@ -192,17 +214,13 @@ class PageReader {
       if (index === 0) return "";
       const isLong = this.#gaps.length >= GAPS_MAX || this.#omitted.length >= OMITTED_MAX;
       if (!isFirst && (isLong || this.#scannedBytes >= SCAN_BYTES_MAX)) return `${index}.0`;
-      const omissions = new Omissions(this.#request);
-      const visible: (readonly [JournalEntry, RecordedChange])[] = [];
-      for (const source of sources) {
-        const entry = indexOf(source) === index ? this.#take(source) : undefined;
-        if (entry?.index !== index || !this.#isSelected(entry)) continue;
-        for (const change of entry.changes) {
-          if (this.#isShown(change)) visible.push([entry, change]);
-          else if (entry.gap === "") omissions.add(change);
-          if (++this.#stepCount % CHANGES_PER_STEP === 0) await pause();
-        }
-      }
+      const entries = sources
+        .flatMap((source) => (indexOf(source) === index ? [this.#take(source)] : []))
+        .filter((entry) => entry.index === index && this.#isSelected(entry));
+      const isResumed = cursor.skipCount > 0 && entries.length > 0;
+      const selection =
+        (isResumed ? this.#takeUnfinished() : undefined) ?? (await this.#select(index, entries));
+      const { visible, omitted } = selection;
       const count = filter.HasValues || filter.Request > 0 ? 0 : groupKeys(visible);
       for (
         let at = index === cursor.index ? cursor.skipCount : 0, row;
@@ -210,12 +228,39 @@ class PageReader {
         at += 1
       ) {
         if (this.#changes.length >= filter.Limit || this.#pageBytes >= PAGE_BYTES_MAX) {
+          if (filter.Request > 0) this.#keepUnfinished(selection);
           return `${index}.${at}`;
         }
         this.#add(...row, (row[1].Kind === "key" && count) || (row[1].count ?? 0));
       }
-      this.#omitted.push(...omissions.list(index, visible.length > 0));
+      this.#omitted.push(...omitted);
     }
+  }
+
+  async #select(index: number, entries: readonly JournalEntry[]): Promise<Selection> {
+    const omissions = new Omissions(this.#request);
+    const visible: Selection["visible"] = [];
+    for (const entry of entries) {
+      for (const change of entry.changes) {
+        if (this.#isShown(change)) visible.push([entry, change]);
+        else if (entry.gap === "") omissions.add(change);
+        if (++this.#stepCount % CHANGES_PER_STEP === 0) await this.#request.pause();
+      }
+    }
+    return { visible, omitted: omissions.list(index, visible.length > 0) };
+  }
+
+  #keepUnfinished(selection: Selection): void {
+    const { context, caller } = this.#request;
+    unfinished.set(context.history, { key: this.#key, authorizer: caller?.authorizer, selection });
+  }
+
+  #takeUnfinished(): Selection | undefined {
+    const { context, caller } = this.#request;
+    const kept = unfinished.get(context.history);
+    if (kept?.key !== this.#key || kept.authorizer !== caller?.authorizer) return undefined;
+    unfinished.delete(context.history);
+    return kept.selection;
   }
 
   async #fill(source: Source): Promise<void> {

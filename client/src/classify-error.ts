@@ -72,7 +72,7 @@ export type ErrorReason =
   | "session-invalid"
   /** A check of a new session is critical, or the node's own check is not registered yet. */
   | "session-check-failing"
-  /** The index of a check-and-set operation in a transaction is not the current one. */
+  /** The index of a check-and-set write is not the current one. */
   | "index-stale"
   /** Another condition on a key in a transaction is not met, or the key does not exist. */
   | "key-condition-failed";
@@ -99,6 +99,8 @@ export interface ErrorMeaning {
   readonly resetIndex: string | undefined;
   /** The line and the problem, if the error refuses the syntax of a policy's rules. */
   readonly ruleFault: { readonly line: number; readonly text: string } | undefined;
+  /** The datacenter in which to read and write again, if a secondary one refuses check-and-set. */
+  readonly primaryDatacenter: string | undefined;
 }
 
 /** The warning that agents append to the error of a write whose outcome is unknown. */
@@ -122,6 +124,8 @@ const PREFIXES = new RegExp(`^(?:${PREFIX_PATTERNS.map(({ source }) => source).j
 
 const RECORD_MISSING =
   /^(?:Requested )?(?:token|policy|role|binding rule|auth method) (?:does not exist|(?:has|is) expired|not found in namespace [\w-]+): ACL not found/;
+
+const NEEDS_PRIMARY = /^Check-and-set needs the primary datacenter "([^"]*)"/;
 
 /** The first matching row applies. */
 const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
@@ -173,6 +177,7 @@ const REASONS: readonly (readonly [start: RegExp, reason: ErrorReason])[] = [
   [/^invalid session "/, "session-invalid"],
   [/^(?:Check '.*' is in critical state$|Missing check 'serfHealth' r)/s, "session-check-failing"],
   [/^failed to (?:set|delete) .*, index is stale$/s, "index-stale"],
+  [NEEDS_PRIMARY, "index-stale"],
   [/^failed (?:to (?:un)?lock key |to check index, |index check for )/, "key-condition-failed"],
   [/^key ".*" doesn't exist$/s, "key-condition-failed"],
 ];
@@ -214,6 +219,7 @@ export function classifyError(text: string): ErrorMeaning {
     missingPermission: reason === "permission-denied" ? missingPermissionOf(cause) : undefined,
     resetIndex: refusesBootstrap ? / (\d+)\)$/.exec(cause)?.[1] : undefined,
     ruleFault: ruleFaultOf(whole),
+    primaryDatacenter: NEEDS_PRIMARY.exec(cause)?.[1],
   };
 }
 

@@ -569,7 +569,7 @@ export interface Endpoints {
       readonly lock?: string;
       /** Deletes the key after this duration unless it's written again first. By default, keys don't expire. */
       readonly ttl?: string;
-      /** Like `ttl`, but gives the exact time, in milliseconds since 1970. Agents that run Consul or Rollcall 3 ignore it. */
+      /** Deletes the key at this time, in milliseconds since 1970. Agents that run Consul or Rollcall 3 ignore it. */
       readonly "expires-at"?: number;
       /** Locks the key for this session ID and writes the value, or returns `false` if another session holds the lock. */
       readonly acquire?: string;
@@ -626,7 +626,7 @@ export interface Endpoints {
   /** Update a prepared query. */
   "PUT /v1/query/:query": {
     readonly query: DcQuery & {
-      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. Agents that run Consul or Rollcall 3 ignore it. */
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
       readonly cas?: number;
     };
     readonly body: PreparedQueryInput;
@@ -635,7 +635,7 @@ export interface Endpoints {
   /** Delete a prepared query. */
   "DELETE /v1/query/:query": {
     readonly query: DcQuery & {
-      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. Agents that run Consul or Rollcall 3 ignore it. */
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
       readonly cas?: number;
     };
     readonly body: undefined;
@@ -1252,7 +1252,10 @@ export interface Endpoints {
   };
   /** Update a token, or append `/clone` to create one with the same permissions. */
   "PUT /v1/acl/token/:accessor": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
+      readonly cas?: number;
+    };
     readonly body: ACLTokenInput;
     readonly answer: ACLToken;
   };
@@ -1282,7 +1285,10 @@ export interface Endpoints {
   };
   /** Update a policy. */
   "PUT /v1/acl/policy/:policy": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
+      readonly cas?: number;
+    };
     readonly body: ACLPolicyInput;
     readonly answer: ACLPolicy;
   };
@@ -1321,7 +1327,10 @@ export interface Endpoints {
   };
   /** Update a role. */
   "PUT /v1/acl/role/:role": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
+      readonly cas?: number;
+    };
     readonly body: ACLRoleInput;
     readonly answer: ACLRole;
   };
@@ -1345,7 +1354,10 @@ export interface Endpoints {
   };
   /** Create an auth method. */
   "PUT /v1/acl/auth-method": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
+      readonly cas?: number;
+    };
     readonly body: ACLAuthMethodInput;
     readonly answer: ACLAuthMethod;
   };
@@ -1357,7 +1369,10 @@ export interface Endpoints {
   };
   /** Update an auth method. */
   "PUT /v1/acl/auth-method/:method": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
+      readonly cas?: number;
+    };
     readonly body: ACLAuthMethodInput;
     readonly answer: ACLAuthMethod;
   };
@@ -1390,7 +1405,10 @@ export interface Endpoints {
   };
   /** Update a binding rule. */
   "PUT /v1/acl/binding-rule/:rule": {
-    readonly query: DcQuery;
+    readonly query: DcQuery & {
+      /** Check-and-set: makes the change only if the record's `ModifyIndex` equals this number. For a replicated record, read and write in the primary datacenter. An agent that runs Consul or Rollcall 3 ignores this parameter, and such a leader causes an error. */
+      readonly cas?: number;
+    };
     readonly body: ACLBindingRuleInput;
     readonly answer: ACLBindingRule;
   };

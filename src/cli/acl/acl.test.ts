@@ -231,7 +231,7 @@ test.each([
     "note = <<END\nx\nEND\n",
     "line 1 of the rules: Rules with this syntax cannot be checked for typos.",
   ],
-])("the policy commands succeed with a warning about %j", async (Rules, warning) => {
+])("the policy commands warn about %j, and save no ineffective denial", async (Rules, warning) => {
   const policy = ok({ ID, Name: "p", Rules });
   for (const args of [
     ["create", "-name=p", `-rules=${Rules}`],
@@ -242,7 +242,11 @@ test.each([
       args: ["acl", "policy", ...args],
       responses: [policy, policy],
     });
-    expect(result).toMatchObject({ exitCode: 0, stderr: `Warning: ${warning}\n` });
+    expect(result).toMatchObject(
+      Rules.includes("deny") && args[0] !== "read"
+        ? { exitCode: 1, stderr: expect.stringContaining(warning.replace(" of the rules", "")) }
+        : { exitCode: 0, stderr: `Warning: ${warning}\n` },
+    );
   }
 });
 

@@ -52,9 +52,11 @@ const authMethodKind = defineKind({
   name: "auth method",
   list: (api, query) => api.call("GET /v1/acl/auth-methods", { query }),
   read: (api, path, query) => api.callIfFound("GET /v1/acl/auth-method/:method", { path, query }),
-  readByName: (api, path, query) => api.callIfFound("GET /v1/acl/auth-method/:method", { path, query }),
+  readByName: (api, path, query) =>
+    api.callIfFound("GET /v1/acl/auth-method/:method", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/auth-method", { body }),
-  update: (api, path, body, query) => api.call("PUT /v1/acl/auth-method/:method", { path, body, query }),
+  update: (api, path, body, query) =>
+    api.call("PUT /v1/acl/auth-method/:method", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/auth-method/:method", { path }),
   schema: AclAuthMethod,
   entry: AclAuthMethodListStub,

@@ -13,7 +13,13 @@ import {
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
-import { defineKind, requireSelector, selectedId, updateRecord, writeRecord } from "./record-kind.ts";
+import {
+  defineKind,
+  requireSelector,
+  selectedId,
+  updateRecord,
+  writeRecord,
+} from "./record-kind.ts";
 import {
   formatField,
   formatMetadata,
@@ -41,7 +47,8 @@ const bindingRuleKind = defineKind({
   list: (api, query) => api.call("GET /v1/acl/binding-rules", { query }),
   read: (api, path, query) => api.callIfFound("GET /v1/acl/binding-rule/:rule", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/binding-rule", { body }),
-  update: (api, path, body, query) => api.call("PUT /v1/acl/binding-rule/:rule", { path, body, query }),
+  update: (api, path, body, query) =>
+    api.call("PUT /v1/acl/binding-rule/:rule", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/binding-rule/:rule", { path }),
   schema: AclBindingRule,
   entry: AclBindingRule,

@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { runScripted } from "../testkit.ts";
-import { startLab, type Lab, type Stored } from "./lab.testkit.ts";
+import { ROOT, startLab, type Lab, type Stored } from "./lab.testkit.ts";
 
 const KEY = generateKeyPairSync("ed25519").publicKey.export({ type: "spki", format: "pem" });
 const METHOD = { Name: "m", Type: "jwt", Config: { JWTValidationPubKeys: [KEY] } };
@@ -29,7 +29,12 @@ test.each([
   ["acl/role", { Name: "r" }, "-id=", identities.map((flag) => `-${flag}`)],
   ["acl/token", {}, "-accessor-id=", identities.map((flag) => `-append-${flag}`)],
   ["acl/binding-rule", RULE, "-id=", ["-description=one", "-bind-name=two"]],
-  ["acl/auth-method", { ...METHOD, Name: "n" }, "-name=", ["-description=one", "-display-name=two"]],
+  [
+    "acl/auth-method",
+    { ...METHOD, Name: "n" },
+    "-name=",
+    ["-description=one", "-display-name=two"],
+  ],
 ])("updates of one %s", async (path, record, selector, flags) => {
   const method = path === "query" ? "POST" : "PUT";
   const created = await lab.call<Partial<Stored>>(`${method} ${path}`, record);
@@ -65,6 +70,26 @@ test.each([
   expect(await editAtOnce(name, edits, path)).toMatch(/771[^]*772|772[^]*771/);
 });
 
+test("an update in a secondary datacenter reads and writes the primary one's record", async () => {
+  await using own = await startLab();
+  const { ID: id, ModifyIndex } = await own.call("PUT acl/policy", { Name: "p" });
+  const acl = `acl { enabled = true, default_policy = "deny", tokens { replication = "${ROOT}" } }`;
+  const [s2] = await own.world.start("s2", { dc: "dc2", hcl: `primary_datacenter = "dc1" ${acl}` });
+  await own.world.clock.run(40_000);
+
+  const refused = await s2.call(`PUT /v1/acl/policy/${id}?cas=${ModifyIndex}`, { Name: "q" }, ROOT);
+  expect(refused).toMatchObject({
+    status: 409,
+    body: expect.stringContaining('primary datacenter "dc1"'),
+  });
+  const results = await own.run(
+    ["acl policy update", `-http-addr=${s2.host}:8500`, `-id=${id}`, "-description=one"],
+    ["acl policy update", "-datacenter=dc2", `-id=${id}`, "-name=two"],
+  );
+  expect(results).toMatchObject([{ exitCode: 0 }, { exitCode: 0 }]);
+  expect(await own.call(`GET acl/policy/${id}`)).toMatchObject({ Description: "one", Name: "two" });
+});
+
 const ID = "22222222-2222-4222-8222-222222222222";
 const read = (ModifyIndex: number) => ({
   status: 200,
@@ -83,7 +108,10 @@ test("warns and writes without check-and-set if the leader is too old for it", a
 });
 
 test("does not repeat a write whose outcome is unknown", async () => {
-  const result = await updatePolicy(read(7), { status: 500, body: "leadership lost while committing log" });
+  const result = await updatePolicy(read(7), {
+    status: 500,
+    body: "leadership lost while committing log",
+  });
   expect([result.exitCode, linesOf(result)]).toEqual([1, ["GET", "PUT?cas=7"]]);
 });
 
@@ -98,11 +126,18 @@ test.each([
   'operator = "Deny"',
 ])("the command refuses %s, and the API accepts it", async (rule) => {
   const Rules = `key_prefix "" { policy = "read" }\n${rule}`;
-  const refusal = { exitCode: 1, stderr: expect.stringMatching(/deny rule has no effect.*\n +line 2: /) };
-  expect(await lab.run(["acl policy create", "-name=typo", `-rules=${Rules}`])).toMatchObject([refusal]);
+  const refusal = {
+    exitCode: 1,
+    stderr: expect.stringMatching(/deny rule has no effect.*\n +line 2: /),
+  };
+  expect(await lab.run(["acl policy create", "-name=typo", `-rules=${Rules}`])).toMatchObject([
+    refusal,
+  ]);
 
   const { ID: id } = await lab.call("PUT acl/policy", { Name: "typo", Rules });
-  expect(await lab.run(["acl policy update", `-id=${id}`, "-description=d"])).toMatchObject([refusal]);
+  expect(await lab.run(["acl policy update", `-id=${id}`, "-description=d"])).toMatchObject([
+    refusal,
+  ]);
   await lab.call(`DELETE acl/policy/${id}`);
 });
 

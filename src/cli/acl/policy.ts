@@ -15,7 +15,13 @@ import {
   failWithHelp,
   requestFlags,
 } from "./record-commands.ts";
-import { readRecord, requireSelector, selectedId, updateRecord, writeRecord } from "./record-kind.ts";
+import {
+  readRecord,
+  requireSelector,
+  selectedId,
+  updateRecord,
+  writeRecord,
+} from "./record-kind.ts";
 import { openAclApi, outputFlags, printRecord } from "./record-output.ts";
 
 const idFlag = flag("text", "id", "Policy ID, or a unique prefix of the ID.");

@@ -17,7 +17,7 @@ export interface KindDescription<T extends TSchema, S extends TSchema> {
   readonly describeUnknownId?: (prefix: string) => string;
   readonly list: (api: Api, query: ListQuery) => Promise<readonly Static<S>[] | null>;
   /** Reads the record with the ID or name `path`. Without a result, the command words the error. */
-  readonly read: (api: Api, path: string, query?: Edit["query"]) => Promise<Static<T> | undefined>;
+  readonly read: (api: Api, path: string, query: Edit["query"]) => Promise<Static<T> | undefined>;
   /** Reads a record by its name, if the API can. */
   readonly readByName?: KindDescription<T, S>["read"];
   readonly create: (api: Api, body: string) => Promise<Static<T>>;
@@ -160,7 +160,7 @@ export async function readRecord<T extends TSchema>(
   errorPrefix = `Error reading ${kind.name} "${key}"`,
 ): Promise<Static<T>> {
   const read = by === "name" ? (kind.readByName ?? kind.read) : kind.read;
-  return requireFound(kind, { key, by }, await prefixErrors(errorPrefix, read(api, key)));
+  return requireFound(kind, { key, by }, await prefixErrors(errorPrefix, read(api, key, {})));
 }
 
 interface Selector {
@@ -216,7 +216,10 @@ export async function writeRecord<T extends TSchema>(
   key = "",
 ): Promise<Static<T>> {
   const body = `${encode(record)}\n`;
-  return await prefixErrors(errorPrefix, key === "" ? create(api, body) : update(api, key, body, {}));
+  return await prefixErrors(
+    errorPrefix,
+    key === "" ? create(api, body) : update(api, key, body, {}),
+  );
 }
 
 export const capitalize = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

@@ -79,7 +79,8 @@ export const tokenKind = defineKind({
   list: (api, query) => api.call("GET /v1/acl/tokens", { query }),
   read: (api, path, query) => api.call("GET /v1/acl/token/:accessor", { path, query }),
   create: (api, body) => api.call("PUT /v1/acl/token", { body }),
-  update: (api, path, body, query) => api.call("PUT /v1/acl/token/:accessor", { path, body, query }),
+  update: (api, path, body, query) =>
+    api.call("PUT /v1/acl/token/:accessor", { path, body, query }),
   remove: (api, path) => api.call("DELETE /v1/acl/token/:accessor", { path }),
   schema: Token,
   entry: TokenEntry,

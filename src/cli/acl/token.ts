@@ -16,7 +16,14 @@ import {
 } from "./permission-flags.ts";
 import type { PermissionLinks } from "./permission-links.ts";
 import { createDeleteCommand, createListCommand, requestFlags } from "./record-commands.ts";
-import { fetchList, readRecord, requireSelector, selectedId, updateRecord, writeRecord } from "./record-kind.ts";
+import {
+  fetchList,
+  readRecord,
+  requireSelector,
+  selectedId,
+  updateRecord,
+  writeRecord,
+} from "./record-kind.ts";
 import { isJson, openAclApi, outputFlags, printRecord } from "./record-output.ts";
 import { replaceTemplatedPolicyFlags } from "./templated-policy-flags.ts";
 import { formatListedToken, tokenKind } from "./token-kind.ts";

@@ -60,6 +60,8 @@ export async function retryEdit<T>(
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
     }
+    // The first conflict is usually the only one. Later ones show that several clients compete.
+    if (count === 0) continue;
     const pauseMs = random.float() * Math.min(FIRST_PAUSE_MS * 2 ** count, PAUSE_MAX_MS);
     await pause(clock, pauseMs, new AbortController().signal);
   }

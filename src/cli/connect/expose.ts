@@ -39,8 +39,11 @@ Usage: rollcall connect expose [options]
       "An ingress gateway service",
     );
     if (flags.int("port") === 0) throw new Failure("A port must be provided via the -port flag.");
-    const failure = "Ingress config entry was changed while attempting to update, please try again.";
-    await retryEdit(context, failure, (edit) => addService(context, api, edit, { gateway, service }));
+    const failure =
+      "Ingress config entry was changed while attempting to update, please try again.";
+    await retryEdit(context, failure, (edit) =>
+      addService(context, api, edit, { gateway, service }),
+    );
     stdout(`Successfully updated config entry for ingress service ${goQuote(gateway)}\n`);
     const isNew = await allow(api, gateway, service);
     const result = isNew ? "Successfully set up intention" : "Intention already exists";

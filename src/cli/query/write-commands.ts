@@ -144,7 +144,11 @@ const readFile = (context: CommandContext): Promise<string> =>
   readText(context.flags.text("file") === "-" ? "-" : `@${context.flags.text("file")}`, context);
 
 /** Returns `base` with the changes from `-file` and the other flags. */
-async function defineQuery(context: CommandContext, base: PreparedQuery, read = readFile): Promise<PreparedQuery> {
+async function defineQuery(
+  context: CommandContext,
+  base: PreparedQuery,
+  read = readFile,
+): Promise<PreparedQuery> {
   const { flags } = context;
   if (!flags.has("file")) return applyQueryFlags(base, flags);
 

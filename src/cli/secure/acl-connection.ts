@@ -210,7 +210,8 @@ export class AclConnection implements Disposable {
   /** Replaces a policy unless it has changed since it was read, and returns it as stored. */
   async updatePolicy(policy: Policy): Promise<Policy> {
     return await writeIfUnchanged(this.#context, policy.ModifyIndex, (query) =>
- policyKind.update(this.#inTime, policy.ID, policyKind.encode(policy), query));
+      policyKind.update(this.#inTime, policy.ID, policyKind.encode(policy), query),
+    );
   }
 
   /** Returns the service that a prepared query looks up, or "" if there is no such query. */

@@ -61,25 +61,27 @@ Usage: rollcall services export [options] -name=<service> -consumer-peers=<peers
     using api = await createApiClient(context);
     const failure = "Config entry was changed during update. Please try again";
     await retryEdit(context, failure, async (edit) => {
-    const path = `${Kind}/default`;
-    const stored = await prefixErrors(
-      `Error reading config entry ${path}`,
-      api.callIfFound("GET /v1/config/exported-services/:name", { path: "default" }),
-    );
-    const entry = stored ?? { ...zeroValue(ENTRY), Kind, Name: "default" };
-    const services = entry.Services ?? [];
-    const known = services.find((service) => service.Name === Name);
-    const added = given.flatMap(({ field, text }) =>
-      [...new Set(text.split(","))]
-        .filter((name) => !known?.Consumers?.some((consumer) => consumer[field] === name))
-        .map((name) => ({ Peer: "", Partition: "", SamenessGroup: "", [field]: name })),
-    );
-    const next = { Name, Namespace: "", Consumers: [...(known?.Consumers ?? []), ...added] };
-    const Services = known ? services.with(services.indexOf(known), next) : [...services, next];
-const body = jsonEncoder(ENTRY)({ ...entry, Services });
-const writing = edit.write(entry.ModifyIndex, (query) => api.call("PUT /v1/config", { query, body }));
-await prefixErrors("Error writing config entry", writing);
-});
+      const path = `${Kind}/default`;
+      const stored = await prefixErrors(
+        `Error reading config entry ${path}`,
+        api.callIfFound("GET /v1/config/exported-services/:name", { path: "default" }),
+      );
+      const entry = stored ?? { ...zeroValue(ENTRY), Kind, Name: "default" };
+      const services = entry.Services ?? [];
+      const known = services.find((service) => service.Name === Name);
+      const added = given.flatMap(({ field, text }) =>
+        [...new Set(text.split(","))]
+          .filter((name) => !known?.Consumers?.some((consumer) => consumer[field] === name))
+          .map((name) => ({ Peer: "", Partition: "", SamenessGroup: "", [field]: name })),
+      );
+      const next = { Name, Namespace: "", Consumers: [...(known?.Consumers ?? []), ...added] };
+      const Services = known ? services.with(services.indexOf(known), next) : [...services, next];
+      const body = jsonEncoder(ENTRY)({ ...entry, Services });
+      const writing = edit.write(entry.ModifyIndex, (query) =>
+        api.call("PUT /v1/config", { query, body }),
+      );
+      await prefixErrors("Error writing config entry", writing);
+    });
     const to = given.map(({ noun, text }) => `to ${noun} ${goQuote(text)}`).join(" and ");
     context.stdout(`Successfully exported service ${goQuote(Name)} ${to}\n`);
     return 0;

@@ -7,13 +7,23 @@ const STORED = { Kind: "service-defaults", Name: "web", Protocol: "http", Modify
 const run = (...responses: readonly { status: number; body: string }[]) =>
   runScripted({ args: ["services", "fail-open", "web"], responses });
 
-test("writes with the index of the primary datacenter, and fails after another change", async () => {
-  const { requests, exitCode, stderr } = await run(SELF, ok(STORED), ok(false));
-  expect(requests.slice(1).map(({ request }) => request)).toEqual([
+test("writes with the index of the primary datacenter, and keeps another client's change", async () => {
+  const changed = { ...STORED, Protocol: "grpc", ModifyIndex: 8 };
+  const { requests, exitCode } = await run(
+    SELF,
+    ok(STORED),
+    ok(false),
+    ok(changed),
+    ok(true),
+    ok([]),
+  );
+  expect(requests.slice(1, 5).map(({ request }) => request)).toEqual([
     "GET /v1/config/service-defaults/web?dc=main",
     "PUT /v1/config?cas=7&dc=main",
+    "GET /v1/config/service-defaults/web?dc=main",
+    "PUT /v1/config?cas=8&dc=main",
   ]);
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("changed in the meantime")]);
+  expect([exitCode, requests[4]?.body]).toEqual([0, expect.stringContaining("grpc")]);
 });
 
 test.each([

@@ -13,7 +13,8 @@ import {
 } from "../../model/index.ts";
 import type { TokenQuery } from "../../rpc/index.ts";
 import { CAS_PARAMETERS, CAS_RESPONSES, withCas } from "../check-and-set.ts";
-import { DC_PARAMETERS,
+import {
+  DC_PARAMETERS,
   givenTokenOf,
   queryOptions,
   READ_PARAMETERS,

@@ -417,7 +417,7 @@ export const kvRoutes = [
         },
         "expires-at": {
           description:
-            "Like `ttl`, but gives the exact time, in milliseconds since 1970. Agents that run Consul or Rollcall 3 ignore it.",
+            "Deletes the key at this time, in milliseconds since 1970. Agents that run Consul or Rollcall 3 ignore it.",
           type: "integer",
         },
         acquire: {

@@ -802,6 +802,19 @@ test.for([
   expect(callCount).toBe(expectedCount);
 });
 
+test("never repeats the variant of a method under its plain name", async () => {
+  const methods: string[] = [];
+  const { clock, pool } = await startPool(async (method, args) => {
+    methods.push(`${method} ${"hasExpiry" in args}`);
+    throw new RollcallError("request/refused", `rpc: can't find method ${method}`);
+  });
+  const args = { Datacenter: "dc1", Ops: [], hasExpiry: true };
+  await expect(clock.until(pool.call(SERVER, "Txn.Apply", args))).rejects.toThrow(
+    "Txn.ApplyExpiring: upgrade the servers first",
+  );
+  expect(methods).toEqual(["Txn.Apply true"]);
+});
+
 test.for([
   ["once if it lacks the method", "", 1],
   ["each time if it has only forwarded the call", "rpc error making call: ", 3],

@@ -466,7 +466,10 @@ export const ACL = {
     args: queryArgs({}),
     reply: listAnswer("AuthMethods", AclAuthMethodListStub),
   }),
-  "ACL.AuthMethodSet": method<WriteArgs & Conditional & { readonly AuthMethod: AclAuthMethod }, AclAuthMethod>({
+  "ACL.AuthMethodSet": method<
+    WriteArgs & Conditional & { readonly AuthMethod: AclAuthMethod },
+    AclAuthMethod
+  >({
     ...WRITE,
     variant: casVariant("ACL.AuthMethodSet"),
     timer: "acl.authmethod.upsert",

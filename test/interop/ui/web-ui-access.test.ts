@@ -45,9 +45,15 @@ test("marks rules without effect as you type, and lists the affected tokens befo
   await using opened = await cluster.visit("acls/policies");
   const { page } = opened;
   await follow(page, "deploy");
-  const Rules =
+  const denying =
     'key_prefix "" { policy = "write" } key_prefx "secret/" { policy = "deny" }\nservice "web" { policy = "read" intention = "deny" }';
+  await page.getByRole("textbox", { name: "Rules" }).fill(denying);
+  await click(page, "Review");
+  await page.getByText("Not saved: fix line 1 first.").waitFor();
+
+  const Rules = denying.replaceAll('"deny"', '"write"');
   await page.getByRole("textbox", { name: "Rules" }).fill(Rules);
+  await page.locator(".cm-lintRange-error").first().waitFor({ state: "detached" });
   await page.getByText(/^Line 1: key_prefx .* no effect\. Did you mean key_prefix\?$/).waitFor();
   expect(await page.locator(".cm-lintRange-warning").allInnerTexts()).toEqual([
     '"write"',

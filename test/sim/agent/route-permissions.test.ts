@@ -156,6 +156,7 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "GET /v1/config/:kindAndName": ["service-defaults/x"],
   "DELETE /v1/config/:kindAndName": ["service-defaults/x"],
   "POST /v1/connect/intentions": ["", { SourceName: "x", DestinationName: "x", Action: "deny" }],
+  "PUT /v1/connect/intentions/restore": ["", { Kind: "service-intentions", Name: "x" }],
   "GET /v1/connect/intentions/match": ["?by=source&name=x"],
   "GET /v1/connect/intentions/exact": [EXACT],
   "PUT /v1/connect/intentions/exact": [EXACT, { Action: "deny" }],

@@ -13,7 +13,12 @@ import { tokenName } from "./token-name.ts";
 /** The requests of each kind. The records have different types, and nearly the same fields. */
 interface Requests {
   readonly read: (api: Client, id: string) => Promise<AccessRecord | undefined>;
-  readonly write: (api: Client, id: string, record: AccessRecord, options: { readonly cas?: number }) => Promise<AccessRecord>;
+  readonly write: (
+    api: Client,
+    id: string,
+    record: AccessRecord,
+    options: { readonly cas?: number },
+  ) => Promise<AccessRecord>;
   readonly remove: (api: Client, id: string) => Promise<void>;
 }
 export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {

@@ -155,7 +155,9 @@ async function saveRule({ BindVars, ...rule }: ACLBindingRule): Promise<void> {
   const conflict = "someone else changed this rule. Reopen it and try again.";
   if (rule.ID === "") await bindingRule.create(fields);
   else if ((await bindingRule.get(rule.ID))?.ModifyIndex === rule.ModifyIndex) {
-    await writeIfUnchanged(rule.ModifyIndex, conflict, (options) => bindingRule.update(rule.ID, fields, options));
+    await writeIfUnchanged(rule.ModifyIndex, conflict, (options) =>
+      bindingRule.update(rule.ID, fields, options),
+    );
   } else throw new Error(conflict);
   sayChanged(`Saved a binding rule for ${rule.AuthMethod}`);
 }

@@ -74,7 +74,8 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
 
   const refusal = faultOfRefusal(problem);
   const faults = useMemo(
-    () => (refusal ? [refusal] : isReadOnly ? findRuleFaults(draft.rules) : faultsOfDraft(draft.rules)),
+    () =>
+      refusal ? [refusal] : isReadOnly ? findRuleFaults(draft.rules) : faultsOfDraft(draft.rules),
     [draft.rules, problem, isReadOnly],
   );
 

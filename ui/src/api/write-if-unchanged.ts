@@ -2,8 +2,9 @@ import { ApiError } from "@rollcall/client";
 import { classifyError } from "../../../src/errors/index.ts";
 
 /**
- * Sends a write with check-and-set. An old leader and a secondary datacenter cannot check the index,
- * so the write is then sent without it. Callers must therefore compare the index just before.
+ * Sends a write with check-and-set. An old leader and a secondary datacenter cannot check the
+ * index, so the write is then sent without it. Callers must therefore compare the index just
+ * before.
  *
  * @throws {Error} with the text `conflict`, if another client has changed the record
  */

@@ -71,6 +71,8 @@ async function saveQuery(stored: PreparedQuery | undefined, draft: QueryDraft): 
 
   const conflict = "Someone else changed this query. Reopen the dialog to see their version.";
   if ((await query.get(stored.ID))?.ModifyIndex !== stored.ModifyIndex) throw new Error(conflict);
-  await writeIfUnchanged(stored.ModifyIndex, conflict, (options) => query.update(stored.ID, next, options));
+  await writeIfUnchanged(stored.ModifyIndex, conflict, (options) =>
+    query.update(stored.ID, next, options),
+  );
   return stored.ID;
 }

@@ -128,7 +128,7 @@ function DeleteButton({ dc, query }: Props) {
     >
       <p>
         Callers of <code>{dnsNameOf(labelOf(query), "query")}</code> will get no instances, unless a
-        template matches the name. This cannot be undone.
+        template matches the name.
       </p>
       {hasUsage && (
         <>

@@ -44,7 +44,7 @@ export const ACCESS_CONTROL: Rows = {
     subject: "Part of an ACL policy has no effect, such as a misspelled `key_prefx`",
     consul: "The part is silently ignored",
     rollcall:
-      "The part is ignored too, but the web UI and `acl policy create`, `update` and `read` warn about it",
+      "The part is ignored too, but the web UI and the `acl policy` commands warn about it, and refuse to save it if it is a deny rule",
     reason: "A misspelled deny rule leaves access open",
     noDetector: "Tokens keep the same permissions",
   },

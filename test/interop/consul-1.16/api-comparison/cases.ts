@@ -39,9 +39,11 @@ for (const { prefix, operations } of ROUTES) {
     if (names === undefined) OWN_OPERATIONS.push(`${method} ${prefix}`);
     // Where Consul ignores `peer`, it returns local records.
     // src/server/endpoints/imported-catalog.test.ts covers these reads. Consul does not know
-    // `fail-open`: see test/interop/cluster/fail-open.test.ts.
+    // `fail-open`: see test/interop/cluster/fail-open.test.ts. It also ignores `expires-at`, and
+    // `cas` for ACL records and queries: see the tests in src/cli/acl/.
+    const ownCas = /^\/v1\/(acl|query)\//.test(prefix) ? ["cas"] : [];
     for (const name of Object.keys(query)) {
-      if (name !== "peer" && name !== "fail-open") names?.add(name);
+      if (!["peer", "fail-open", "expires-at", ...ownCas].includes(name)) names?.add(name);
     }
   }
 }

@@ -32,6 +32,12 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["GET", "/v1/discovery-chain/fx"],
   ["POST", "/v1/discovery-chain/fx", {}],
   ["DELETE", "/v1/config/service-defaults/fx"],
+  [
+    "PUT",
+    "/v1/connect/intentions/restore",
+    { Kind: "service-intentions", Name: "fx-restored", Sources: [{ Name: "a", Action: "deny" }] },
+  ],
+  ["DELETE", "/v1/config/service-intentions/fx-restored"],
   ["GET", "/v1/internal/federation-states"],
   ["GET", "/v1/operator/replication"],
   ["GET", "/v1/operator/backup"],

@@ -39,7 +39,11 @@ const final = (size: number): Limits => ({
   downS: Infinity,
 });
 /** Settings that fail after their trial reach the instances whose turns began before that. */
-const failsSoon = (size: number): Limits => (size > 2 ? { ...REJECTED, reached: 2 } : final(size));
+const failsSoon = (size: number): Limits => {
+  if (size > 2) return { ...REJECTED, reached: 2 };
+  // With two instances, the failure races with the last turn.
+  return { ...final(size), ends: ["done", "blocked", ...(size === 2 ? REJECTED.ends : [])] };
+};
 const failsLate = (size: number): Limits => (size > 3 ? { ...REJECTED, reached: 4 } : final(size));
 /** Nothing reports an instance's death but the catalog, where it stays until someone acts. */
 const lostInstance = (size: number) => [size === 2 ? "blocked>retry>remove" : "blocked>retry"];

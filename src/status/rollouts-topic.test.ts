@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Facts } from "./facts.ts";
-import { judgeRollouts } from "./rollouts-topic.ts";
+import { problem } from "./findings.ts";
+import { judgeRollouts, recentChanges } from "./rollouts-topic.ts";
 
 const catalogOf = (service: object, isPartial = false) => ({
   catalog: { value: { Services: [{ Name: "orders", ...service }] }, isPartial },
@@ -37,4 +38,16 @@ test.for<[kind: string, situation: string, facts: object]>([
 ])("an earlier problem is %s with %s, and the topic is omitted", ([kind, , facts]) => {
   const { isOmitted, outcomeOf } = judge(facts);
   expect([isOmitted, outcomeOf?.("orders", "rollouts/orders")?.kind]).toEqual([true, kind]);
+});
+
+test.for([
+  ["25", ". Its settings changed recently, at index 25. To revert: rollcall undo 25"],
+  ["25; reboot", ""],
+])("a failing service's recent change %j is in both of its texts, or in none", ([index, hint]) => {
+  const base = problem("services/orders", "critical", "orders: 503", "");
+  const found = { ...base, Service: "orders", TextWithoutOutput: "orders" };
+  expect(recentChanges([{ Name: "orders", RecentChange: index ?? "" }])(found)).toMatchObject({
+    Text: `orders: 503${hint}`,
+    TextWithoutOutput: `orders${hint}`,
+  });
 });

@@ -113,13 +113,13 @@ export class SettingsDirectory {
 
   async #store(items: readonly Item[]): Promise<void> {
     const { disk } = this.#platform;
-    await disk.makeDirectory(join(this.#path, STORE), PRIVATE_DIRECTORY);
     for (const item of items) {
       const path = this.#storePathOf(item);
       // A file of the present settings can have the name of a folder, and the other way round.
       const isInPlace = await this.#isAt(join(this.#path, item.name), item).catch(() => false);
       if (isInPlace || (await this.#isAt(path, item))) continue;
 
+      await disk.makeDirectory(join(this.#path, STORE), PRIVATE_DIRECTORY);
       if (item.value === undefined) await disk.makeDirectory(path, PRIVATE_DIRECTORY);
       else await disk.replace(path, item.value, { mode: 0o600 });
     }

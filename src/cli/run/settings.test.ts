@@ -143,6 +143,14 @@ describe("a settings directory", () => {
     expect(await list()).toEqual(["file .rollcall-run", "file b", "directory db"]);
   });
 
+  test("needs no store for a restart with the same settings", async () => {
+    const { disk, open } = setUp();
+    await open().write(settings({ a: "1" }));
+    await disk.removeDirectory("/d/..rollcall-run");
+    await open().write(settings({ a: "1" }));
+    expect(await disk.list("/d/..rollcall-run")).toBeUndefined();
+  });
+
   test("deletes the stored values of settings that are no longer needed", async () => {
     const { disk, open } = setUp();
     await open().write(settings({ "db/password": "leaked" }));

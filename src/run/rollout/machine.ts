@@ -144,7 +144,7 @@ export class RolloutMachine {
 
     if (this.#phase.name === "claiming") this.#withdraw();
     else if (this.#phase.name === "watching" && !isFirst) this.#dropClaim();
-    else if (this.#phase.name === "trial" && this.progress.trial?.revision === keys.revision) {
+    else if (this.#phase.name === "trial" && isSame(keys.settings, this.progress.running)) {
       this.#claim();
     }
   }
@@ -171,7 +171,7 @@ export class RolloutMachine {
       this.#hasDied = false;
     }
 
-    const { good, running, target } = this.progress;
+    const { good, running, target, trial } = this.progress;
     const hasAnswer = this.#keysAt !== undefined || this.#unreadableReason !== undefined;
     if (!hasAnswer && !this.#hasWaited) return;
 
@@ -187,7 +187,7 @@ export class RolloutMachine {
     if (update?.notBefore === 0 && !isSuspect && this.#keysAt !== undefined) {
       if (this.#tryAtOnce(update, read) || (read === undefined && !this.#hasWaited)) return;
     }
-    this.progress = transitions.resumeProbation(this.progress);
+    if (trial === undefined) this.progress = transitions.passTrial(this.progress);
     this.#phase = { name: "watching" };
     if (this.#keysAt === undefined) this.#effects.push({ kind: "log", line: UNCONFIRMED });
     this.#launch(running);
@@ -216,8 +216,7 @@ export class RolloutMachine {
 
   #watch(app: PresentApp, read: CatalogRead): void {
     if (isFinished(app) || (isPassing(app) && app.ageMs >= rules.PROBATION_MS)) {
-      if (this.progress.trial !== undefined)
-        this.progress = transitions.endProbation(this.progress);
+      if (this.progress.trial) this.progress = transitions.endProbation(this.progress);
       if (isPassing(app)) this.#dropClaim();
     }
     if (isPassing(app) && app.passingMs >= this.#timings.settleMs) this.#publishApplied();
@@ -254,12 +253,10 @@ export class RolloutMachine {
 
   /** Begins a trial without a turn if the rules allow it, or else asks for the read they need. */
   #tryAtOnce(update: Update, read: CatalogRead): boolean {
-    const { revision, peerRevision, settings, failureCount } = update;
     const failingForMs = this.#now - (this.progress.failingSince ?? this.#now);
-    const own = { revision, peerRevision, hasFailed: failureCount > 0, failingForMs };
-    const isAllowed = rules.mayTryAtOnce(read?.view, own);
+    const isAllowed = rules.mayTryAtOnce(read?.view, { ...update, failingForMs });
 
-    if (isAllowed) this.#beginTrial(settings, false);
+    if (isAllowed) this.#beginTrial(update.settings, false);
     else if (read === undefined) this.#read();
     return isAllowed;
   }
@@ -294,19 +291,16 @@ export class RolloutMachine {
   }
 
   #findObstacle(update: Update, view: rules.CatalogView) {
-    const { revision, peerRevision, failureCount } = update;
     const recentMs = Math.max(rules.OTHER_CLAIMS_MS, turnMsOf(this.#timings));
     const obstacle = rules.findObstacle(view, {
-      revision,
-      peerRevision,
-      hasFailed: failureCount > 0,
+      ...update,
       areKeysRecent: this.#now - (this.#keysAt ?? this.#now) < recentMs,
       isAlone: this.#queue.isAlone(this.#now),
     });
     this.#queue.noteObstacle(obstacle, this.#now);
 
     const failed = obstacle?.kind === "blocked" ? undefined : obstacle?.peer?.result?.revision;
-    if (failed !== undefined && failed !== peerRevision) {
+    if (failed !== undefined && failed !== update.peerRevision) {
       const target = { ...update, hasPeerFailed: true, peerRevision: failed };
       this.progress = { ...this.progress, target };
     }

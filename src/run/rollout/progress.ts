@@ -30,8 +30,6 @@ export interface Progress {
 }
 
 interface Trial {
-  /** The revision to which the result belongs; undefined if the keys have other settings now. */
-  readonly revision: string | undefined;
   /**
    * Whether a failure is evidence against the revision. That takes an app that was healthy before
    * its turn, or during the trial.
@@ -97,11 +95,10 @@ export function withKeys(progress: Progress, keys: Keys): Progress {
 
   // Values that are written again get a new revision, by which all instances must name them.
   const renamed = (one: Settings | undefined) => (isSame(one, settings) ? settings : one);
-  const isOnTrial = trial !== undefined && settings !== undefined && isSame(settings, running);
   return {
     ...progress,
     target,
-    trial: isOnTrial ? { ...trial, revision, counts: trial.counts || !isKnown } : trial,
+    trial: trial && !isKnown && isSame(settings, running) ? { ...trial, counts: true } : trial,
     running: renamed(running),
     previous: renamed(previous),
     good: renamed(good),
@@ -109,17 +106,18 @@ export function withKeys(progress: Progress, keys: Keys): Progress {
 }
 
 export function beginTrial(progress: Progress, settings: Settings, isTurn: boolean): Progress {
-  const { target, running, good } = progress;
-  const revision = isSame(settings, target?.settings) ? target?.revision : undefined;
-  const trial = { revision, counts: isTurn, hasPassed: false };
-  return { ...progress, trial, running: settings, previous: good && running };
+  const trial = { counts: isTurn, hasPassed: false };
+  return { ...progress, trial, running: settings, previous: progress.good && progress.running };
 }
 
-/** Starts the probation. An instance's first settings skip it: there is nothing to return to. */
+/**
+ * Starts the probation after a trial, or again after an orderly stop. An instance's first settings
+ * skip it, because there is nothing to return to.
+ */
 export function passTrial(progress: Progress): Progress {
-  const { good, running, trial } = progress;
+  const { good, running } = progress;
   if (good === undefined || isSame(good, running)) return endProbation(progress);
-  return { ...progress, trial: { revision: trial?.revision, counts: true, hasPassed: true } };
+  return { ...progress, trial: { counts: true, hasPassed: true } };
 }
 
 export const endProbation = (progress: Progress): Progress => ({
@@ -128,14 +126,6 @@ export const endProbation = (progress: Progress): Progress => ({
   previous: undefined,
   trial: undefined,
 });
-
-/** Continues the probation that an orderly stop has interrupted. */
-export function resumeProbation(progress: Progress): Progress {
-  const { trial, good, running, target } = progress;
-  if (trial !== undefined || isSame(good, running)) return progress;
-  const revision = isSame(running, target?.settings) ? target?.revision : undefined;
-  return { ...progress, trial: { revision, counts: true, hasPassed: true } };
-}
 
 /**
  * Ends a trial or a probation that has failed.
@@ -148,21 +138,19 @@ export function goBack(
   failure: Readonly<{ reason: string; now: number; random: number }>,
   earlier = progress.previous ?? progress.good,
 ): Progress {
-  const { good, trial } = progress;
-  const probation = { revision: undefined, counts: false, hasPassed: true };
-
+  const { good, running, trial } = progress;
   let { target } = progress;
-  if (target !== undefined && target.revision === trial?.revision) {
+  if (target !== undefined && isSame(target.settings, running)) {
     const notBefore = failure.now + target.pauseMs * (1 + PAUSE_SPREAD * failure.random);
     target = { ...target, notBefore, pauseMs: Math.min(2 * target.pauseMs, PAUSE_MAX_MS) };
 
-    if (trial.counts) {
+    if (trial?.counts) {
       const failureCount = target.failureCount + 1;
       const outcome = failureCount >= FAILURES_TO_REJECT ? "rejected" : "failed";
       target = { ...target, failureCount, result: { outcome, reason: failure.reason } };
     }
   }
-  const nextTrial = isSame(earlier, good) ? undefined : probation;
+  const nextTrial = isSame(earlier, good) ? undefined : { counts: false, hasPassed: true };
   return { ...progress, target, running: earlier, previous: undefined, trial: nextTrial };
 }
 

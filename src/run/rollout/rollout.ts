@@ -33,9 +33,8 @@ export class Rollout {
   #machine: RolloutMachine;
   /** Converts the monotonic clock to milliseconds since 1970. */
   readonly #epochMs: number;
-  readonly #faultWarning: Warning;
+  readonly #warning: Warning;
   readonly #problemWarning: Warning;
-  readonly #originWarning: Warning;
   /** Holds back the keys until their origin is known, and the app's files are written. */
   readonly #reads = new SerialQueue();
   /** The latest keys, and the cluster that they came from, if that is known. */
@@ -55,8 +54,7 @@ export class Rollout {
     this.#epochMs = clock.wallMs() - clock.now();
     this.#isSetAside = origin !== undefined && origin.hostname !== host.hostname;
     this.#machine = this.#createMachine();
-    this.#originWarning = new Warning(options.log);
-    this.#faultWarning = new Warning(options.log);
+    this.#warning = new Warning(options.log);
     this.#problemWarning = new Warning(options.log);
 
     const acceptsStale = progress.running === undefined;
@@ -83,7 +81,7 @@ export class Rollout {
       void saving.then(() => this.#publish(published));
       for (const effect of effects) this.#carryOut(effect, saving);
     } catch (error) {
-      this.#faultWarning.raise(`the rollout has met an unexpected error: ${messageOf(error)}`);
+      this.#warning.raise(`the rollout has met an unexpected error: ${messageOf(error)}`);
     }
 
     this.#timer?.[Symbol.dispose]();
@@ -140,7 +138,9 @@ export class Rollout {
     const { app } = this.#options;
     const all = [running, previous, good, input.keys.settings].filter((one) => one !== undefined);
     const reason = await app.prepare?.(all).then(() => undefined, messageOf);
-    return reason === undefined ? input : { kind: "unreadable-keys", reason };
+    if (reason === undefined) return input;
+    this.#warning.raise(reason);
+    return { kind: "unreadable-keys", reason };
   }
 
   /** Asks the agent for its cluster until it answers, or the app has started. */
@@ -148,7 +148,7 @@ export class Rollout {
     const { platform, signal } = this.#options;
     while (this.#parts.file.state.origin && !this.#machine.hasLaunched && !signal.aborted) {
       if (await this.#reads.run(() => this.#checkOrigin())) return;
-      if (this.#isSetAside) this.#originWarning.raise(NEW_HOSTNAME);
+      if (this.#isSetAside) this.#warning.raise(NEW_HOSTNAME);
       await pause(platform.clock, TICK_MS, signal);
     }
   }
@@ -160,7 +160,7 @@ export class Rollout {
     if (origin === undefined || file.state.origin === undefined) return origin;
 
     const isForeign = isOtherCluster(file.state.origin, origin);
-    if (isForeign) this.#originWarning.raise(FOREIGN);
+    if (isForeign) this.#warning.raise(FOREIGN);
     if (!this.#machine.hasLaunched && isForeign !== this.#isSetAside) {
       this.#isSetAside = isForeign;
       this.#machine = this.#createMachine();

@@ -12,21 +12,23 @@ function peerOf(description: string): Peer {
     isHealthy,
     isServing: isHealthy && !words.includes("maintenance"),
     isNodeFailed: words.includes("dead"),
+    version: undefined,
+    isNewcomer: false,
     trying: words.includes("trying") ? { revision, nonce: "n" } : undefined,
     result: outcome && { revision, outcome, reason: "why" },
   };
 }
 
 const viewOf = (peers: readonly string[]) => ({ own: peerOf("own"), peers: peers.map(peerOf) });
-const CANDIDATE = { revision: "r2", hasFailed: false, areKeysRecent: false, isAlone: false };
+const CANDIDATE = { revision: "r2", failureCount: 0, areKeysRecent: false, isAlone: false };
 
 test.each<[readonly string[], Partial<Candidate>, string]>([
   [["ok"], {}, ""],
   [["ok", "sick", "applied", "old rejected", "old applied sick"], {}, ""],
   [["ok", "failed"], {}, "failed, failed, none"],
-  [["ok", "failed"], { hasFailed: true }, ""],
+  [["ok", "failed"], { failureCount: 1 }, ""],
   [["failed", "rejected"], {}, "rejected, rejected, none"],
-  [["ok", "rejected"], { hasFailed: true }, "rejected, rejected, none"],
+  [["ok", "rejected"], { failureCount: 1 }, "rejected, rejected, none"],
   [["ok", "trying"], {}, "blocked, trying, turn"],
   [["ok", "trying dead"], {}, "blocked, trying dead, start"],
   [["ok", "old trying dead"], { areKeysRecent: true }, "blocked, old trying dead, forever"],
@@ -60,7 +62,7 @@ test.each<[readonly string[] | undefined, boolean, number, boolean]>([
 ])(
   "with the peers %j, an own failure (%s) and %d ms of failing, a trial begins at once: %s",
   (peers, hasFailed, failingForMs, expected) => {
-    const own = { revision: "r2", hasFailed, failingForMs };
+    const own = { revision: "r2", failureCount: Number(hasFailed), failingForMs };
     expect(mayTryAtOnce(peers && viewOf(peers), own)).toBe(expected);
   },
 );

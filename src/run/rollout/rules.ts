@@ -7,6 +7,7 @@
  * claim together, at least one sees the other.
  */
 import type { Claim, ProblemKind, Result, Settings } from "../../status/index.ts";
+import type { Target } from "./progress.ts";
 
 /** How long settings stay on probation after the app's start. */
 export const PROBATION_MS = 600_000;
@@ -57,13 +58,10 @@ export interface Obstacle {
   readonly patience: "none" | "start" | "turn" | "forever";
 }
 
+type Attempts = Pick<Target, "revision" | "peerRevision" | "failureCount">;
+
 /** What a healthy instance knows about itself when it asks for a turn. */
-export interface Candidate {
-  readonly revision: string;
-  /** An earlier revision with the same settings, which a peer has failed. */
-  readonly peerRevision?: string | undefined;
-  /** Whether this instance has failed the revision once, and so is due for its second trial. */
-  readonly hasFailed: boolean;
+export interface Candidate extends Attempts {
   /** Whether a turn for an earlier revision could still be running. */
   readonly areKeysRecent: boolean;
   /** Whether the instance has never seen a peer, or none for `ALONE_MS`. */
@@ -75,9 +73,7 @@ const RETRY_ADVICE = "Repair or remove it, or run rollcall kv sync -retry";
 const REJECTED = ["rejected"] as const;
 const FAILURES = ["rejected", "failed"] as const;
 
-type Revisions = Pick<Candidate, "revision" | "peerRevision">;
-
-const outcomeOf = ({ result }: Peer, { revision, peerRevision }: Revisions) =>
+const outcomeOf = ({ result }: Peer, { revision, peerRevision }: Attempts) =>
   [revision, peerRevision].includes(result?.revision) ? result?.outcome : undefined;
 
 /** Returns the first of the four conditions for a turn that doesn't hold. */
@@ -98,7 +94,7 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
   }
 
   // 1. No peer has rejected this revision. None has failed it, unless this instance has too.
-  for (const kind of candidate.hasFailed ? REJECTED : FAILURES) {
+  for (const kind of candidate.failureCount > 0 ? REJECTED : FAILURES) {
     const peer = peers.find((one) => outcomeOf(one, candidate) === kind);
     if (peer?.result === undefined) continue;
 
@@ -143,15 +139,11 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
  * failure after a trial comes from the new settings, and not from a database, for example. A
  * complete rollout has none, so it is final. Wrappers of 3.0.0 publish the version.
  */
-export const findProven = (view: CatalogView, earlier: readonly (Settings | undefined)[]) =>
-  earlier.find((one) =>
-    view.peers.some(
-      ({ isHealthy, version = UNKNOWN_REVISION }) =>
-        isHealthy &&
-        version !== UNKNOWN_REVISION &&
-        [one?.revision, one?.version].includes(version),
-    ),
-  );
+export function findProven({ peers }: CatalogView, earlier: readonly (Settings | undefined)[]) {
+  const proven = new Set(peers.flatMap(({ isHealthy, version }) => (isHealthy && version) || []));
+  proven.delete(UNKNOWN_REVISION);
+  return earlier.find((one) => one && (proven.has(one.revision) || proven.has(one.version)));
+}
 
 /**
  * Returns whether a failing or starting instance tries a revision at once, without a turn. If only
@@ -160,9 +152,9 @@ export const findProven = (view: CatalogView, earlier: readonly (Settings | unde
  */
 export function mayTryAtOnce(
   view: CatalogView | undefined,
-  own: Revisions & Readonly<{ hasFailed: boolean; failingForMs: number }>,
+  own: Attempts & Readonly<{ failingForMs: number }>,
 ): boolean {
-  if (own.hasFailed || own.failingForMs >= DEFERRAL_MS) return true;
+  if (own.failureCount > 0 || own.failingForMs >= DEFERRAL_MS) return true;
   const hasFailed = (peer: Peer) => FAILURES.some((kind) => outcomeOf(peer, own) === kind);
   return view !== undefined && !view.peers.some(hasFailed);
 }

@@ -78,7 +78,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("server/backup/backup-storage", 1, SERVER, "backups/*.snap"),
 
   // The files of `run` and `forward`.
-  stored("cli/run/settings-directory", 1, APPS, "settings/.rollcall-run", "settings/{mode,db/password}"),
+  stored("cli/run/settings-directory", 4, APPS, "settings/.rollcall-run", "settings/{mode,db/password}"),
   stored("platform/saved-file", 2, APPS, "run-*.json", "upstreams/db-*.json", "upstreams/*.query-*.json"),
 
   // The files of `secure` and `tls`.

@@ -11,7 +11,7 @@ import { CRASHES_META } from "./process-checks.ts";
 export const RUN_META = {
   /** The key prefixes of the settings, in their order; see `formatPrefixes`. */
   prefixes: "run-config",
-  /** The `revision` of the settings that the app runs. It is absent until the app starts. */
+  /** The `revision` of the app's settings. It is absent if the instance has never been healthy. */
   version: "run-version",
   /** `REVISION NONCE` while the instance claims a turn, or tries new settings. */
   trying: "run-trying",

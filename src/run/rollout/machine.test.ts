@@ -13,9 +13,11 @@ const PEER: Peer = {
   isServing: true,
   isNodeFailed: false,
   version: undefined,
+  isNewcomer: false,
   trying: undefined,
   result: undefined,
 };
+const NEWCOMER = { isNewcomer: true, isHealthy: false, isServing: false };
 const ON_A = { version: "rA" };
 const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false, ageMs: 0 };
 
@@ -200,6 +202,19 @@ describe("a claim", () => {
     const claimAfter = (ms: number) => (s.tick(ms), s.catalog([]), s.machine.published.trying);
     expect([1000, 119_999, 1].map(claimAfter)).toMatchObject([undefined, undefined, {}]);
   });
+
+  test.each<[Partial<Peer>[]]>([[[]], [[NEWCOMER]]])(
+    "doesn't wait for a peer that was never healthy: %j",
+    (peers) => {
+      const s = script(SAVED);
+      s.keys("A");
+      s.tick(1000, running());
+      s.catalog([NEWCOMER]);
+      s.keys("B");
+      expect([s.tick(1000), s.catalog(peers)]).toEqual(["read-catalog", ""]);
+      expect(s.machine.published.trying).toBeDefined();
+    },
+  );
 
   test.each([
     ["its own record", PEER.name, true],

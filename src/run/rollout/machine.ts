@@ -45,6 +45,7 @@ export class RolloutMachine {
   readonly #isNew: boolean;
   /** Whether the last wrapper ended abruptly during probation, and no read has judged that yet. */
   #hasDied: boolean;
+  #hasBeenHealthy: boolean;
   #phase: Phase = { name: "starting" };
   #trying: Claim | undefined;
   /** Whether `#trying` outlasts the trial, because the instance may have died in one before. */
@@ -67,6 +68,7 @@ export class RolloutMachine {
     this.#random = random;
     this.#queue = new TurnQueue(timings, random);
     this.#isNew = saved.good === undefined;
+    this.#hasBeenHealthy = !this.#isNew;
     this.#now = now;
     this.#idleSince = now;
 
@@ -80,7 +82,7 @@ export class RolloutMachine {
     const { target, running, trial } = this.progress;
     const isRecent = trial?.hasPassed === true && isSame(running, target?.settings);
     return {
-      version: this.hasLaunched ? running?.revision : undefined,
+      version: this.#hasBeenHealthy ? running?.revision : undefined,
       changeIndex: isRecent ? target?.changeIndex : undefined,
       trying: this.#trying,
       result: target?.result && { ...target.result, revision: target.revision },
@@ -151,6 +153,7 @@ export class RolloutMachine {
 
   #trackFailure(app: AppStatus): void {
     if (isPassing(app)) this.#isGoingBack = false;
+    this.#hasBeenHealthy ||= isPassing(app);
 
     const { failingSince } = this.progress;
     const isDown = app.state === "ended" || (app.state === "running" && app.health === "failing");

@@ -53,7 +53,7 @@ export interface Problem {
 
 /** What the instance tells its peers and the operator. */
 export interface Published {
-  /** The revision of the app's settings, once it has been launched. */
+  /** The revision of the app's settings, once the instance has been healthy with any. */
   readonly version: string | undefined;
   /** The index of the change that brought them, while they are on probation. */
   readonly changeIndex: number | undefined;

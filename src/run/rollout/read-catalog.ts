@@ -44,10 +44,12 @@ const isMaintenance = ({ CheckID }: HealthCheck): boolean =>
 
 function peerOf({ Node, Service, Checks }: CheckServiceNode): Peer {
   const critical = (Checks ?? []).filter(({ Status }) => Status === "critical");
-  const { version, trying, result } = runMetadataOf(Service.Meta);
+  const { prefixes, version, trying, result } = runMetadataOf(Service.Meta);
+  const isHealthy = critical.every(isMaintenance);
   return {
     name: instanceNameOf(Service.ID, Node.Node),
-    isHealthy: critical.every(isMaintenance),
+    isHealthy,
+    isNewcomer: prefixes.length > 0 && version === undefined && !isHealthy,
     isServing: critical.length === 0,
     isNodeFailed: critical.some(({ CheckID }) => CheckID === NODE_CHECK_ID),
     version,

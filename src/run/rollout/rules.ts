@@ -34,6 +34,8 @@ export interface Peer {
   readonly isNodeFailed: boolean;
   /** The name of the settings that it runs. */
   readonly version: string | undefined;
+  /** Whether it has never been healthy, as when someone tries `run` with a wrong command. */
+  readonly isNewcomer: boolean;
   readonly trying: Claim | undefined;
   readonly result: Result | undefined;
 }
@@ -124,14 +126,15 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
     return blockedBy(casualty, `it has the new settings, and is failing. ${advice}`);
   }
 
-  // 4. A peer is serving and not trying, or none is registered.
-  if (peers.length === 0) {
+  // 4. A peer is serving and not trying, or none that has ever been healthy is registered.
+  const known = peers.find(({ isNewcomer }) => !isNewcomer);
+  if (known === undefined) {
     if (candidate.isAlone) return undefined;
     return { ...blockedBy(undefined, "its last peer has just left"), patience: "forever" };
   }
   if (peers.some(({ isServing, trying }) => isServing && trying === undefined)) return undefined;
   const advice = "Repair or remove it";
-  return blockedBy(peers[0], `it isn't serving, so the last instance can't restart. ${advice}`);
+  return blockedBy(known, `it isn't serving, so the last instance can't restart. ${advice}`);
 }
 
 /**

@@ -52,7 +52,8 @@ export class TurnQueue {
   }
 
   /** An instance that doesn't know its node yet finds its own record among the peers. */
-  #notePeers({ own, peers }: CatalogView, now: number): void {
+  #notePeers({ own, peers: all }: CatalogView, now: number): void {
+    const peers = all.filter(({ isNewcomer }) => !isNewcomer);
     if (own === undefined) {
       for (const { name } of peers) this.#unidentified.add(name);
       return;

@@ -219,7 +219,9 @@ export class World {
 
     const { revision } = this.servers;
     const hasApplied = ({ agent }: Machine): boolean => {
-      const { result, trying } = runMetadataOf(this.servers.entryOf(agent.node)?.Service.Meta);
+      const { result, trying } = runMetadataOf(
+        this.servers.entryOf(agent.node)?.Service.Meta ?? null,
+      );
       return result?.revision === revision && result.outcome === "applied" && !trying;
     };
     if (!this.live.every(hasApplied)) return;

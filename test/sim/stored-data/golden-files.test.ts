@@ -6,7 +6,7 @@
 import { matchesGlob } from "node:path";
 import { expect, test } from "vitest";
 import { DISK_WRITERS } from "./disk-writers.ts";
-import { listGoldenFiles, readGoldenFile } from "./golden-file.ts";
+import { listGoldenFiles, readGoldenFile, type Step } from "./golden-file.ts";
 import { Replay } from "./replay.ts";
 
 /**
@@ -30,14 +30,23 @@ const UNRELATED_WARNINGS: readonly RegExp[] = [
 /** The warning that shows that a golden file was understood. */
 const REQUIRED_WARNINGS: Readonly<Record<string, RegExp>> = {
   "3.0.0/damaged-server": /this server is damaged.*the log is corrupt from entry \d+ on/,
-  "3.0.0/apps": /failed: the app exited with status 1\. Going back/,
+  "3.0.0/apps": /using the saved settings/,
 };
+
+/**
+ * 3.0.0 rolled back after any crash on probation, so its app also printed the earlier settings.
+ * run-state.test.ts shows that they are still read.
+ */
+const withoutRollback = (step: Step): Step =>
+  step.kind === "command" && step.args.includes("printenv") && step.stdout !== undefined
+    ? { ...step, stdout: step.stdout.replace(/\n1\n.*/s, "\n") }
+    : step;
 
 const isOfKind = (path: string, pattern: string): boolean => matchesGlob(path, `**/${pattern}`);
 
 test.each(listGoldenFiles())("the files of %s open whole, and without a warning", async (name) => {
   const golden = readGoldenFile(name);
-  await using replay = new Replay(golden);
+  await using replay = new Replay({ ...golden, steps: golden.steps.map(withoutRollback) });
   await replay.run();
 
   const required = REQUIRED_WARNINGS[name];

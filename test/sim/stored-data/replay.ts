@@ -36,6 +36,10 @@ export class Replay implements AsyncDisposable {
 
   constructor(golden: GoldenFile) {
     this.#golden = golden;
+    // Without an agent, `rollcall run` uses its saved settings only under their hostname.
+    const state = Object.entries(golden.files).find(([path]) => path.startsWith("state/run-"));
+    const hostname = /"hostname":"(.*?)"/.exec(atob(state?.[1] ?? ""))?.[1];
+    if (hostname !== undefined) Object.assign(this.#world.host, { hostname });
   }
 
   /** The paths of all files that exist now, below the golden file's root. */

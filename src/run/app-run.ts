@@ -77,7 +77,7 @@ export class AppRun {
   get status(): AppStatus {
     if (this.end !== undefined) {
       const isFinished = this.hasSucceeded && this.failingMs < RELAPSE_MS;
-      return { state: "ended", reason: `the app ${this.end.text}`, isFinished, ageMs: this.ageMs };
+      return { state: "ended", reason: `the app ${this.end.text}`, isFinished };
     }
 
     const { health, reason, hasPassed, ageMs, failingMs } = this;

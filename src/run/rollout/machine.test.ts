@@ -19,7 +19,7 @@ const PEER: Peer = {
 };
 const NEWCOMER = { isNewcomer: true, isHealthy: false, isServing: false };
 const ON_A = { version: "rA" };
-const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false, ageMs: 0 };
+const ENDED: AppStatus = { state: "ended", reason: "it exited", isFinished: false };
 
 /** Settings whose version is their name. */
 const settings = (version: string) => ({ ...settingsOf([], `r${version}`), version });

@@ -7,7 +7,7 @@ import type { CatalogView } from "./rules.ts";
 export type AppStatus =
   | Readonly<{ state: "absent" }>
   /** An app `isFinished` if it has exited with 0 while it was healthy. */
-  | Readonly<{ state: "ended"; reason: string; isFinished: boolean; ageMs: number }>
+  | Readonly<{ state: "ended"; reason: string; isFinished: boolean }>
   | RunningApp;
 
 export type RunningApp = Readonly<{

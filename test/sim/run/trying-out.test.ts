@@ -7,11 +7,13 @@ import { expect, test } from "vitest";
 import { PREFIX, startOrders, startOrdersCluster } from "./orders-cluster.ts";
 
 test.each([
-  ["is stopped", ["sick"]],
-  ["crashes", ["crash"]],
-  ["crashes, and is then stopped", ["crash", "sick"]],
-])("a new instance that %s before it is healthy delays no rollout", async (_, modes) => {
-  await using cluster = await startOrders(2);
+  ["is stopped", ["sick"], 2],
+  ["crashes", ["crash"], 2],
+  ["crashes, and is then stopped", ["crash", "sick"], 2],
+  ["is stopped beside a single one", ["sick"], 1],
+  ["crashes beside a single one", ["crash"], 1],
+])("a new instance that %s before it is healthy delays no rollout", async (_, modes, count) => {
+  await using cluster = await startOrders(count);
   for (const mode of modes) {
     const wrapper = cluster.start({ port: 9000 });
     wrapper.interpret = () => mode;

@@ -16,9 +16,9 @@
  *
  * Fault model:
  *
- * - Weakest token. A purge and its status need `acl:write`, which can already read every value from a
- *   snapshot. A token that may only write a key can't destroy the evidence of its changes. The
- *   changes and their authors stay in the history in any case.
+ * - Weakest token. A purge and its status need `acl:write`, a permission whose snapshots already
+ *   reveal all values. A token that may only write a key can't destroy the evidence of its
+ *   changes. The changes and their authors stay in the history in any case.
  * - Loud caller. One round runs at a time, and covers all records that have arrived, so each server
  *   takes one snapshot at a time however many purges there are. Writes don't wait for a round. A
  *   follower that lags behind the purge needs a snapshot, because no trailing entries stay.

@@ -136,6 +136,8 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "PUT /v1/internal/service-virtual-ip": ["", { Service: "x" }],
   "PUT /v1/internal/ui/agent/:node": ["x", {}],
   "GET /v1/health/state/:state": ["any"],
+  "PUT /v1/history/purge": ["?key=x"],
+  "GET /v1/history/purge": ["?key=x"],
   "PUT /v1/kv/:key": ["x", "value"],
   "POST /v1/peering/token": ["", { PeerName: "x" }],
   "POST /v1/peering/establish": ["", { PeerName: "x", PeeringToken: "x" }],

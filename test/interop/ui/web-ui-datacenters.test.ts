@@ -78,7 +78,9 @@ async function startServers(dc: string, count: number, replicationToken = "root"
 function platformOf(name: string) {
   const platform = nodePlatform();
   const measure = () => Promise.resolve(freeBytes.get(name) ?? 5e10);
-  return { ...platform, disk: { ...platform.disk, freeBytes: measure } };
+  // The backups count as being on another disk, so that a single server gets no warning for them.
+  const deviceOf = (path: string) => Promise.resolve(path);
+  return { ...platform, disk: { ...platform.disk, freeBytes: measure, deviceOf } };
 }
 
 async function send(path: string, body?: object): Promise<unknown> {

@@ -1,4 +1,5 @@
 export { probeCheckOf } from "./definition.ts";
+export { isOwnIp } from "./ports.ts";
 export {
   RunError,
   type App,

@@ -1,10 +1,20 @@
 /** The wrapper's own looks at the app's port. They never decide whether the app is healthy. */
-import { deadlineSignal, hostPort, pause, type IpAddress } from "../platform/index.ts";
+import {
+  deadlineSignal,
+  hostPort,
+  pause,
+  type IpAddress,
+  type Network,
+} from "../platform/index.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
 
 export const LOOPBACK = "127.0.0.1";
 const CONNECT_TIMEOUT_MS = 1000;
 const POLL_MS = 100;
+
+/** Whether a connection to this IP address stays on this machine. */
+export const isOwnIp = (network: Network, ip: string): boolean =>
+  /^(127\.|0\.0\.0\.0$|::$)/.test(ip) || network.interfaces().some(({ address }) => address === ip);
 
 async function isListening({ platform }: RunOptions, address: IpAddress): Promise<boolean> {
   using deadline = deadlineSignal(platform.clock, CONNECT_TIMEOUT_MS);
@@ -45,8 +55,7 @@ export async function explainAddress(
   if (!(await isListening(options, local))) return undefined;
   if (await isListening(options, listed)) return undefined;
 
-  const isOwn = options.platform.network.interfaces().some(({ address }) => address === host);
-  if (!isOwn && options.service.Address === "") {
+  if (!isOwnIp(options.platform.network, host) && options.service.Address === "") {
     return `Callers connect to the agent's ${host}, which is not an address of the app's machine. Set -address, or use -no-register`;
   }
   const fact = `The app listens on localhost, but not on ${hostPort(listed)}, where callers connect`;

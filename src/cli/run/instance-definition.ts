@@ -1,7 +1,7 @@
 /** Derives an instance's registration and its probe from the flags of `rollcall run`. */
 import { messageOf } from "../../errors/index.ts";
 import { pause, type Platform } from "../../platform/index.ts";
-import { probeCheckOf, type RunOptions, type ServiceDefinition } from "../../run/index.ts";
+import { isOwnIp, probeCheckOf, type RunOptions, type ServiceDefinition } from "../../run/index.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import {
   checkPathFrom,
@@ -139,7 +139,5 @@ export async function isOwnAddress(
     pause(clock, RESOLVE_MS, done.signal).then(() => undefined),
   ]);
   done.abort();
-
-  const own = new Set(network.interfaces().map((one) => one.address));
-  return ips?.some((ip) => ip.startsWith("127.") || ["0.0.0.0", "::"].includes(ip) || own.has(ip));
+  return ips?.some((ip) => isOwnIp(network, ip));
 }

@@ -20,6 +20,8 @@ export async function isListening({ host, port }: IpAddress): Promise<boolean> {
     () => (reading = undefined),
   );
   const listeners = (await reading).flat().filter((one) => one.port === port);
+  // Interfaces list only one of the loopback addresses.
+  if (host.startsWith("127.") && listeners.some((one) => WILDCARD.test(one.host))) return true;
 
   // The list compares addresses, which have several spellings.
   const served = new BlockList();

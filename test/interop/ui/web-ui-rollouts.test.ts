@@ -127,7 +127,7 @@ test("shows a crash loop with its exit code, also while the app is healthy", asy
 
   await fetch(`${origin}/v1/agent/check/pass/${runCheckId("orders-2")}`, { method: "PUT" });
   await opened.page.goto(`${origin}/ui/dc1/overview`);
-  await opened.card("Problems").getByText(crashes).waitFor();
+  await opened.card("Problems").getByText("status 37 (4 times in 5 minutes)").waitFor();
   await screenshot(opened.page, "crash-loop-overview");
 });
 

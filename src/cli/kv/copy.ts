@@ -82,7 +82,7 @@ async function transferKeys(context: CommandContext, job: "copy" | "move"): Prom
   stdout(`Success! ${verb} ${formatCount(countKeys(done), "key")} to: ${target}\n`);
   if (job === "move") {
     stderr(
-      `The history keeps the values under ${printable(source)}. To erase a secret there, see "rollcall history purge -help".\n`,
+      `The history still has the moved values under the old name. To erase them, run: rollcall history purge ${options.recurse ? "-recurse " : ""}${printable(source)}\n`,
     );
   }
   return 0;

@@ -73,7 +73,7 @@ const UNDO_KINDS: readonly string[] = ["key", "config-entry", "intention"];
 export const EDIT_KINDS: readonly string[] = [...UNDO_KINDS, "acl"];
 
 function canUndo({ Kind, Action, ID = "" }: StateChange): boolean {
-  if (Kind !== "acl") return UNDO_KINDS.includes(Kind);
+  if (Kind !== "acl") return Kind === "query" || UNDO_KINDS.includes(Kind);
   return ID !== "" && !(Action === "created" && isBuiltIn(ID));
 }
 

@@ -11,7 +11,7 @@ import { setQueryValue } from "../navigation/location.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
 import { countOf } from "../components/count-of.ts";
-import { problemOf } from "../kv/kv-changes.ts";
+import { problemOf } from "../api/problem-of.ts";
 import { writeNeedOf } from "./changes.ts";
 import { ValueDiff } from "../values/value-view.tsx";
 import { sayChanged } from "../components/messages.tsx";

@@ -12,7 +12,8 @@ import { countOf } from "../components/count-of.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { say, sayChanged } from "../components/messages.tsx";
 import { formatExport, parseExport } from "./export-format.ts";
-import { problemOf, undoOf } from "./kv-changes.ts";
+import { problemOf } from "../api/problem-of.ts";
+import { undoOf } from "./kv-changes.ts";
 import { readTree } from "../api/read-entries.ts";
 import { ValueDiff } from "../values/value-view.tsx";
 

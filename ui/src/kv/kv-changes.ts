@@ -2,7 +2,8 @@
  * Writes to the key/value store that never overwrite the change of somebody else, and their
  * reversal. The client's planner makes all writes of several keys.
  */
-import type { Client, KeyChange, KvEntry, PlanResult, PlanStep } from "@rollcall/client";
+import type { Client, KeyChange, KvEntry, PlanStep } from "@rollcall/client";
+import { problemOf } from "../api/problem-of.ts";
 
 /**
  * Writes a value with check-and-set. The key keeps its flags and its expiry time.
@@ -32,11 +33,3 @@ export const undoOf = (api: Client, changes: readonly (KeyChange | PlanStep)[]) 
   const problem = problemOf(await api.planner.apply(await api.planner.planRevert(changes)));
   if (problem !== undefined) throw new Error(problem);
 };
-
-/** Returns what a job has left out, and why; undefined if the whole job is done. */
-export function problemOf({ leftOut, error }: PlanResult): string | undefined {
-  const [first, ...others] = leftOut;
-  if (first === undefined) return undefined;
-  const more = others.length > 0 ? `, and ${others.length.toLocaleString("en")} more left out` : "";
-  return `${first.message}${more}${error === undefined ? "" : `: ${error.message}`}`;
-}

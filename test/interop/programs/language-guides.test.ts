@@ -1,7 +1,7 @@
 /**
- * Runs the guides for Spring, Go, Python and Node as their pages show them: once without ACLs, and
- * once with only the policy of the page. The shell of a page has no network, so each test first
- * downloads the packages of its guide.
+ * Runs the guides for Spring, Go, Python and Node as their pages show them: without ACLs, with only
+ * the policy of the page, and in a cluster that then loses its servers. The shell of a page has no
+ * network, so each test first downloads the packages of its guide.
  *
  * @module-tag nightly
  */
@@ -89,6 +89,58 @@ function withAcls(steps: string, aclSection: string): readonly Block[] {
   return [agent, prepare(`export CONSUL_HTTP_TOKEN=${ROOT}`), ...parsePage(aclSection), ...others];
 }
 
+// oxlint-disable-next-line clusters/use-the-starter -- the agents run in the network of the page
+const [BOOTSTRAP, JOIN] = ["-bootstrap-expect=3", "-retry-join=127.0.0.2"];
+
+/**
+ * Shell functions for a cluster. The servers are no jobs of the shell, so the page's `%1` still
+ * means its first instance.
+ */
+const CLUSTER_FUNCTIONS = `
+start_server() {
+  (rollcall agent -server ${BOOTSTRAP} -node=s$1 -data-dir=s$1 -pid-file=s$1.pid \\
+    -bind=127.0.0.$1 -client=127.0.0.$1 ${JOIN} '${ACL_FLAG}' >>s$1.log 2>&1 &)
+}
+ask_app() {
+  for route in $ROUTES; do curl --fail --max-time 5 localhost:8082$route; done
+  curl -H "X-Consul-Token: $CONSUL_HTTP_TOKEN" localhost:8500/v1/agent/checks | jq 'map(.Status)'
+}
+record_changes_for() {
+  local end=$((SECONDS + $1))
+  while ((SECONDS < end)); do ask_app 2>&1 | diff before - >>changes; sleep 1; done
+}`;
+/** Exceeds the caches of the guides, their TTL checks, and the 7 s wait for a leader. */
+const OUTAGE_S = 25;
+
+/** Returns the blocks of a page for a client agent with three servers, followed by their outage. */
+function withOutages(steps: string, aclSection: string): readonly Block[] {
+  const client = `agent -data-dir=client -bind=127.0.0.1 ${JOIN}`;
+  const routes = ["/greeting", "/instances", "/call"].filter((route) => steps.includes(route));
+  const hasNoChanges = "cat changes && test ! -s changes";
+  const listed = `curl -H "X-Consul-Token: ${ROOT}" 'localhost:8500/v1/health/service/greeter?passing'`;
+  const isListed = `${listed} | jq -e 'map(.Service.Port) == [8082]'`;
+  return [
+    prepare(`${CLUSTER_FUNCTIONS}\nfor n in 2 3 4; do start_server $n; done`),
+    ...withAcls(steps, aclSection).map((block) =>
+      block.kind === "command"
+        ? { ...block, command: block.command.replace("agent -dev", client) }
+        : block,
+    ),
+    ...[
+      isListed,
+      `ROUTES='${routes.join(" ")}'; ask_app >before 2>&1; ! grep -E 'curl:|8081' before`,
+      `kill -9 $(cat s3.pid) $(cat s4.pid) && record_changes_for ${OUTAGE_S}`,
+      hasNoChanges,
+      `kill -9 $(cat s2.pid) && record_changes_for ${OUTAGE_S}`,
+      hasNoChanges,
+      "for n in 2 3 4; do start_server $n; done",
+      isListed,
+      "record_changes_for 5",
+      hasNoChanges,
+    ].map(prepare),
+  ];
+}
+
 for (const guide of GUIDES) {
   const page = readGuide(`develop/${guide.name}`);
   const aclSection = readGuide(`develop/${guide.name}`, ACL_HEADING);
@@ -99,6 +151,7 @@ for (const guide of GUIDES) {
     test.for([
       ["without ACLs", () => parsePage(steps)],
       ["with only its policy", () => withAcls(steps, aclSection)],
+      ["without a quorum, and without servers", () => withOutages(steps, aclSection)],
     ] as const)("works %s", options, async ([, blocks]) => {
       const packages = await downloadPackages(guide, page);
       using shell = new PageShell();

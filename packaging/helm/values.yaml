@@ -29,7 +29,7 @@ servers:
 clients:
   enabled: false
   # A host directory for the agent's data, such as /var/lib/rollcall-client. The namespace must allow privileged pods.
-  # If empty, the agent loses its registered services whenever its pod is replaced.
+  # Required. With "none", the agent loses its registered services whenever its pod is replaced.
   dataHostPath: ""
   resources:
     requests: { cpu: 50m, memory: 128Mi }

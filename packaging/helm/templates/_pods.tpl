@@ -136,7 +136,7 @@ spec:
         matchLabels: {{- include "rollcall.labels" $ | nindent 10 }}
     {{- end }}
   {{- end }}
-  {{- if .values.dataHostPath }}
+  {{- if hasPrefix "/" (default "" .values.dataHostPath) }}
   {{- /* Kubernetes creates the directory for root, and applies no fsGroup to a directory of the node. */}}
   initContainers:
     - name: own-data
@@ -206,8 +206,8 @@ spec:
           {{- end }}
     {{- if not $isServer }}
     - name: data
-      {{- with .values.dataHostPath }}
-      hostPath: { path: {{ quote . }}, type: DirectoryOrCreate }
+      {{- if hasPrefix "/" .values.dataHostPath }}
+      hostPath: { path: {{ quote .values.dataHostPath }}, type: DirectoryOrCreate }
       {{- else }}
       emptyDir: {}
       {{- end }}

@@ -1,4 +1,7 @@
 {{- if .Values.clients.enabled }}
+{{- if not .Values.clients.dataHostPath }}
+{{- fail "clients.enabled needs clients.dataHostPath, or every upgrade deletes the services that are registered with the client agents. Set it to a directory such as /var/lib/rollcall-client, or to none if your apps register again by themselves." }}
+{{- end }}
 {{- $client := dict "root" . "role" "client" "values" .Values.clients -}}
 apiVersion: apps/v1
 kind: DaemonSet

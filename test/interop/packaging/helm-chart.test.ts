@@ -44,6 +44,16 @@ describe("the rendered chart", { tags: ["helm"] }, () => {
     expect(find("DaemonSet")).toEqual([]);
   });
 
+  test("runs client agents only after a choice of where they keep their services", async () => {
+    await expect(render("clients.enabled=true")).rejects.toThrow("needs clients.dataHostPath");
+    const podWith = async (path: string): Promise<string> =>
+      JSON.stringify((await render(`clients.enabled=true,clients.dataHostPath=${path}`))("DaemonSet"));
+    expect(await podWith("/data")).toMatch(/"own-data".*"hostPath":\{"path":"\/data"/);
+    const ephemeral = await podWith("none");
+    expect(ephemeral).toContain('"name":"data","emptyDir"');
+    expect(ephemeral).not.toContain("own-data");
+  });
+
   test("has no Secret if one exists, and uses the given class of volumes", async () => {
     const find = await render("existingSecret=own,servers.storageClassName=fast");
     expect(find("Secret")).toEqual([]);

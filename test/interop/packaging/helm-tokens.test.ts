@@ -84,7 +84,7 @@ test("gives DNS no rules of a restored policy `dns`, and changes nothing in the 
   );
   const body = JSON.stringify({ Name: "dns", Rules: 'key_prefix "" { policy = "read" }' });
   await server.request("/v1/acl/policy", { method: "PUT", body });
-  const values = "servers.replicas=1,clients.enabled=true";
+  const values = "servers.replicas=1,clients.enabled=true,clients.dataHostPath=none";
   expect(await runRound(server, values)).toMatchObject({ code: 0, stderr: "" });
 
   const headers = { "X-Consul-Token": DNS_TOKEN };

@@ -224,7 +224,7 @@ describeInstallation("the chart with the default values", { namespace: "default"
     );
     // The restored auth method has the token of a service account that no longer exists.
     await shell.output(
-      `${UPGRADE} --set clients.enabled=true,clients.config.node_meta.role=client`,
+      `${UPGRADE} --set clients.enabled=true,clients.dataHostPath=none,clients.config.node_meta.role=client`,
     );
     await shell.waitFor("call catalog/node/node-1 | jq -r .Node.Meta.role", "client");
     expect(await shell.output("call acl/binding-rules | jq length")).toBe("1");
@@ -247,7 +247,10 @@ describeInstallation(
       await connect(shell);
       const readSecret = "kubectl get secret rollcall -o jsonpath={.data}";
       const secret = await shell.output(readSecret);
+      // The previous chart did not require this value.
+      await shell.output('helm() { command helm "$@" --set clients.dataHostPath=none; }');
       await writeDuring(shell, () => shell.follow(GUIDE, "Upgrade"));
+      await shell.output("unset -f helm");
       const images =
         "kubectl get pods -o json | jq -r '[.items[].spec.containers[].image] | unique[]'";
       await shell.waitFor(images, IMAGE);

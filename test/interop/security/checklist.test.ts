@@ -244,7 +244,7 @@ async function renderChart(...flags: readonly string[]): Promise<Installation> {
   const command = ["helm", "template", "r", pathOf("packaging/helm"), "--kube-version=1.30.0"];
   const text = await runOrThrow([
     ...command,
-    "--set=clients.enabled=true,existingSecret=s",
+    "--set=clients.enabled=true,clients.dataHostPath=none,existingSecret=s",
     ...flags,
   ]);
   const objects = parseAllDocuments(text).map((document) => document.toJS() as KubernetesObject);

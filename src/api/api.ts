@@ -16,6 +16,8 @@ export interface ApiRequest {
   readonly isVisit?: boolean;
   /** The size at which to stop reading the response's body; see `isTooLarge`. */
   readonly bodyMaxBytes?: number;
+  /** Replaces the body of a response with the status 200, while it arrives. */
+  readonly filterBody?: (chunks: AsyncIterable<Buffer>) => AsyncGenerator<Buffer, void>;
   /** Aborts the request with `request/aborted`. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -1,95 +1,127 @@
 /**
  * Decodes the list of instances in a response, which can have many megabytes. Each entry is decoded
- * on its own, so that connections get their turn, and only if it has changed since the last list.
+ * as it arrives, so that connections get their turn, and only if it has changed since the last
+ * list. Even holding the whole body as one text would stall the process for too long.
  */
-import { ApiResponse, type ValueOf } from "../api/index.ts";
+import { hash } from "node:crypto";
+import { StringDecoder } from "node:string_decoder";
+import { ApiResponse, type ApiRequest } from "../api/index.ts";
+import type { CheckServiceNode } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
-import { mapInPortions } from "./in-portions.ts";
+import { mapInPortions, yieldToConnections } from "./in-portions.ts";
 import { toEntry, type Entry } from "./instance.ts";
-
-const HEALTH = "GET /v1/health/service/:service";
-const QUERY = "GET /v1/query/:query/execute";
 
 /** Matches the JSON up to the next bracket or brace that is outside of a string. */
 const BEFORE_BRACKET = /[^"[\]{}]*(?:"[^"\\]*(?:\\.[^"\\]*)*"[^"[\]{}]*)*/y;
+const SEPARATOR = /[\s,]*/y;
+
+/** Decodes one response. */
+interface Decoding {
+  /** The option of the request. It takes the entries out of the body's first list. */
+  readonly filterBody: NonNullable<ApiRequest["filterBody"]>;
+  /** Returns all entries, including those that the body still has. */
+  finish(service: string, rest: readonly CheckServiceNode[] | null): Promise<readonly Entry[]>;
+}
 
 export class EntryDecoder {
   readonly #clock: Clock;
-  /** The entries of the last list, by their JSON. */
+  /** The entries of the last list, by the hash of their JSON. */
   #known: ReadonlyMap<string, Entry> = new Map();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** @throws {ApiError} if the status is not 200, or the body is invalid */
-  async decodeHealth(response: ApiResponse, service: string): Promise<readonly Entry[]> {
-    const { texts } = await this.#split(response, HEALTH);
-    return this.#decode(response, texts, service);
-  }
-
-  /** Does the same for the result of a prepared query, whose only list is that of its instances. */
-  async decodeQuery(response: ApiResponse): Promise<readonly Entry[]> {
-    const { texts, rest } = await this.#split(response, QUERY);
-    return this.#decode(response, texts, rest.Service);
-  }
-
-  /** Returns the JSON of each object in the first list, and the decoded response without them. */
-  async #split<E extends string>(
-    response: ApiResponse,
-    endpoint: E,
-  ): Promise<{ readonly texts: readonly string[]; readonly rest: ValueOf<E> }> {
-    const json = response.text();
-    let [start, end] = [0, 0];
-    const texts = await mapInPortions(this.#clock, objectsOfFirstList(json), ([from, to]) => {
-      start ||= from;
-      end = to;
-      return json.slice(from, to);
-    });
-    return { texts, rest: valueOf(response, endpoint, json.slice(0, start) + json.slice(end)) };
-  }
-
-  async #decode(
-    response: ApiResponse,
-    texts: readonly string[],
-    service: string,
-  ): Promise<readonly Entry[]> {
+  start(): Decoding {
+    const clock = this.#clock;
     const known = new Map<string, Entry>();
-    const entries = await mapInPortions(this.#clock, texts, (text) => {
-      let entry = this.#known.get(text);
-      if (entry?.instance.service !== service) {
-        entry = toEntry(valueOf(response, HEALTH, `[${text}]`)![0]!, service);
-      }
-      known.set(text, entry);
-      return entry;
-    });
-    this.#known = known;
-    return entries;
+    const entries: Entry[] = [];
+    const add = (json: string): void => {
+      const id = hash("sha256", json, "base64");
+      const entry = this.#known.get(id) ?? decodeEntry(json);
+      known.set(id, entry);
+      entries.push(entry);
+    };
+
+    return {
+      async *filterBody(chunks) {
+        const splitter = new ListSplitter();
+        for await (const chunk of chunks) {
+          await mapInPortions(clock, splitter.push(chunk), add);
+          await yieldToConnections(clock);
+        }
+        yield Buffer.from(splitter.rest);
+      },
+      finish: (service, rest) => {
+        this.#known = known;
+        // The entries of sidecars have another name than the service that was looked up.
+        return mapInPortions(clock, [...entries, ...(rest ?? []).map(toEntry)], (entry) =>
+          entry.instance.service === service
+            ? entry
+            : { ...entry, instance: { ...entry.instance, service } },
+        );
+      },
+    };
   }
 }
 
-const valueOf = <E extends string>({ status, headers }: ApiResponse, endpoint: E, body: string) =>
-  new ApiResponse({ status, headers, body }, endpoint).value();
+function decodeEntry(json: string): Entry {
+  const list = { status: 200, headers: new Map<string, string>(), body: `[${json}]` };
+  return toEntry(new ApiResponse(list, "GET /v1/health/service/:service").value()![0]!);
+}
 
-/** Yields where each object in the first list starts and ends. It does not validate the JSON. */
-function* objectsOfFirstList(json: string): Generator<readonly [start: number, end: number]> {
-  // The depth is 1 in the list, and 0 before it.
-  let [depth, start] = [0, 0];
-  for (let at = 0; at < json.length; at += 1) {
-    BEFORE_BRACKET.lastIndex = at;
-    BEFORE_BRACKET.test(json);
-    at = BEFORE_BRACKET.lastIndex;
+/** Takes the objects out of the first list of a JSON text. It leaves invalid JSON in the rest. */
+class ListSplitter {
+  readonly #decoder = new StringDecoder("utf8");
+  /** The text up to the opening bracket of the list, once that has arrived. */
+  #head = "";
+  #text = "";
 
-    const character = json[at];
-    if (depth === 0) {
-      if (character === "[") depth = 1;
-    } else if (character === "{" || character === "[") {
-      if (depth === 1) start = at;
-      depth += 1;
-    } else {
-      depth -= 1;
-      if (depth === 0 || (character !== "}" && character !== "]")) return;
-      if (depth === 1) yield [start, at + 1];
+  get rest(): string {
+    return this.#head + this.#text;
+  }
+
+  /** Yields the objects that a chunk completes. */
+  *push(chunk: Buffer): Generator<string> {
+    this.#text += this.#decoder.write(chunk);
+    if (this.#head === "") {
+      let at = skip(BEFORE_BRACKET, this.#text, 0);
+      while (this.#text[at] === "{" || this.#text[at] === "}") {
+        at = skip(BEFORE_BRACKET, this.#text, at + 1);
+      }
+      if (this.#text[at] !== "[") return;
+      this.#head = this.#take(at + 1);
     }
+
+    for (;;) {
+      this.#take(skip(SEPARATOR, this.#text, 0));
+      const length = lengthOfObject(this.#text);
+      if (length === undefined) return;
+      yield this.#take(length);
+    }
+  }
+
+  #take(length: number): string {
+    const taken = this.#text.slice(0, length);
+    this.#text = this.#text.slice(length);
+    return taken;
+  }
+}
+
+/** Returns the position after the match of a sticky pattern that also matches the empty text. */
+function skip(pattern: RegExp, text: string, at: number): number {
+  pattern.lastIndex = at;
+  pattern.test(text);
+  return pattern.lastIndex;
+}
+
+/** Returns undefined unless the text starts with a complete object. */
+function lengthOfObject(text: string): number | undefined {
+  if (!text.startsWith("{")) return undefined;
+  for (let at = 0, depth = 0; ; at = skip(BEFORE_BRACKET, text, at + 1)) {
+    const character = text[at];
+    if (character === undefined || character === '"') return undefined;
+    depth += character === "{" || character === "[" ? 1 : -1;
+    if (depth === 0) return at + 1;
   }
 }

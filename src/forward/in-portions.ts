@@ -7,6 +7,9 @@ import type { Clock } from "../platform/index.ts";
 /** Decoding this many entries takes about two milliseconds. */
 const PORTION_SIZE = 32;
 
+export const yieldToConnections = (clock: Clock): Promise<void> =>
+  new Promise((resolve) => clock.after(0, resolve));
+
 /** Maps the items in order, and yields to the event loop after each full portion. */
 export async function mapInPortions<T, U>(
   clock: Clock,
@@ -15,8 +18,7 @@ export async function mapInPortions<T, U>(
 ): Promise<U[]> {
   const results: U[] = [];
   for (const item of items) {
-    if (results.push(convert(item)) % PORTION_SIZE > 0) continue;
-    await new Promise<void>((resolve) => clock.after(0, resolve));
+    if (results.push(convert(item)) % PORTION_SIZE === 0) await yieldToConnections(clock);
   }
   return results;
 }

@@ -172,8 +172,10 @@ export class InstanceReader {
     // The agent could select by tag and status. But the result would not tell why an instance is
     // missing, and whether the ACLs have really hidden one.
     const endpoint = `GET /v1/health/${isMesh ? "connect" : "service"}/:service` as const;
-    const response = await this.#api.request(endpoint, { path: name, query, signal });
-    const all = await this.#decoder.decodeHealth(response, name);
+    const decoding = this.#decoder.start();
+    const request = { path: name, query, signal, filterBody: decoding.filterBody };
+    const response = await this.#api.request(endpoint, request);
+    const all = await decoding.finish(name, response.value());
     this.#requireVisible(response, all);
 
     const usable = all.filter((one) => one.status !== "critical" && hasTag(one.instance, tag));
@@ -197,7 +199,9 @@ export class InstanceReader {
 
   async #executeQuery(scope: Scope, signal: AbortSignal): Promise<Lookup> {
     const { settings, isMesh } = this.#options;
+    const decoding = this.#decoder.start();
     const request = {
+      filterBody: decoding.filterBody,
       path: settings.name,
       query: { ...scope, connect: isMesh && "true" },
       signal,
@@ -208,7 +212,8 @@ export class InstanceReader {
       return { healthy: [], exists: false, index: 0 };
     }
 
-    const healthy = await this.#decoder.decodeQuery(response);
+    const { Service, Nodes } = response.value();
+    const healthy = await decoding.finish(Service, Nodes);
     this.#requireVisible(response, healthy);
     return { healthy, exists: true, index: 0 };
   }
@@ -298,9 +303,9 @@ export class InstanceReader {
   }
 
   async #readEntries(path: string, query: Scope, signal: AbortSignal): Promise<readonly Entry[]> {
-    const request = { path, query, signal };
-    const response = await this.#api.request("GET /v1/health/service/:service", request);
-    return new EntryDecoder(this.#options.clock).decodeHealth(response, path);
+    const decoding = new EntryDecoder(this.#options.clock).start();
+    const request = { path, query, signal, filterBody: decoding.filterBody };
+    return decoding.finish(path, await this.#api.call("GET /v1/health/service/:service", request));
   }
 
   async #send({ signal, ...request }: ApiRequest): Promise<ApiResponse> {

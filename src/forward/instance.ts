@@ -36,13 +36,13 @@ export interface Entry {
   readonly hasWrapper: boolean;
 }
 
-export function toEntry({ Node, Service, Checks }: CheckServiceNode, service: string): Entry {
+export function toEntry({ Node, Service, Checks }: CheckServiceNode): Entry {
   const checks = Checks ?? [];
   const has = (status: string): boolean => checks.some(({ Status }) => Status === status);
   const instance = {
     address: { host: Service.Address || Node.Address, port: Service.Port },
     weight: Math.max(1, has("warning") ? Service.Weights.Warning : Service.Weights.Passing),
-    service,
+    service: Service.Service,
     datacenter: Node.Datacenter,
     peer: Service.PeerName,
     node: Node.Node,

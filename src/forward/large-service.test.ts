@@ -22,11 +22,16 @@ test("works on a large list in small portions, and decodes only what has changed
       })),
     ),
   );
-  const api = new Api(async ({ signal }) => {
+  const api = new Api(async ({ signal, filterBody }) => {
     const body = bodies.shift();
     await pause(clock, body === undefined ? Infinity : 1000, signal!);
     signal?.throwIfAborted();
-    return { status: 200, body: body!, headers: new Map([["x-consul-index", "1"]]) };
+    const chunks = (async function* () {
+      yield Buffer.from(body!);
+    })();
+    let rest = "";
+    for await (const chunk of filterBody?.(chunks) ?? chunks) rest += String(chunk);
+    return { status: 200, body: rest, headers: new Map([["x-consul-index", "1"]]) };
   });
 
   // The expensive steps are decoding an entry, resolving its address, and encoding it for the file.

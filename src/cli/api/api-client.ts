@@ -70,9 +70,12 @@ export class ApiClient extends Api implements Disposable {
    */
   async #exchange(request: ApiRequest): Promise<RawResponse> {
     return this.#withUrlInErrors(request, async (target) => {
-      const { bodyMaxBytes } = request;
-      const read = (one: HttpResponse) =>
-        bodyMaxBytes === undefined ? readText(one) : readAtMost(one, bodyMaxBytes);
+      const { bodyMaxBytes, filterBody } = request;
+      const read = (given: HttpResponse) => {
+        const isFiltered = filterBody !== undefined && given.status === 200;
+        const one = isFiltered ? { ...given, body: filterBody(given.body) } : given;
+        return bodyMaxBytes === undefined ? readText(one) : readAtMost(one, bodyMaxBytes);
+      };
 
       let response = await this.#open(request, target);
       let body = await read(response);

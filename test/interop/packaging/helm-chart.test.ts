@@ -47,7 +47,9 @@ describe("the rendered chart", { tags: ["helm"] }, () => {
   test("runs client agents only after a choice of where they keep their services", async () => {
     await expect(render("clients.enabled=true")).rejects.toThrow("needs clients.dataHostPath");
     const podWith = async (path: string): Promise<string> =>
-      JSON.stringify((await render(`clients.enabled=true,clients.dataHostPath=${path}`))("DaemonSet"));
+      JSON.stringify(
+        (await render(`clients.enabled=true,clients.dataHostPath=${path}`))("DaemonSet"),
+      );
     expect(await podWith("/data")).toMatch(/"own-data".*"hostPath":\{"path":"\/data"/);
     const ephemeral = await podWith("none");
     expect(ephemeral).toContain('"name":"data","emptyDir"');

@@ -186,3 +186,20 @@ export async function recordPurged(recording: Recording): Promise<void> {
   await recording.request(FIRST, "GET history/purge?key=secrets/&recurse");
   await recording.request(FIRST, "GET history?kind=key&values");
 }
+
+/** A history with a prepared query, the expiry time of a deleted key, and a count of excluded keys. */
+export async function recordWholeRecords(recording: Recording): Promise<void> {
+  const start = () => recording.startAgent("s1", FIRST, "-server", "-bootstrap", SETTINGS);
+  const server = start();
+  await recording.waitFor(FIRST, "PUT kv/grant?ttl=48h");
+  await recording.send(FIRST, "PUT kv/vault/core", "sealed");
+  await recording.send(FIRST, "DELETE kv/?recurse");
+  const query = { Name: "pay", Token: TOKEN, Service: { Service: "pay" } };
+  const { ID } = await recording.send<{ ID: string }>(FIRST, "POST query", query);
+  await recording.send(FIRST, `DELETE query/${ID}`);
+  await server.kill("SIGTERM");
+
+  await recording.freeze();
+  start();
+  await recording.request(FIRST, "GET history?kind=key,query&values");
+}

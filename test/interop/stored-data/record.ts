@@ -15,6 +15,7 @@ import {
   recordPurged,
   recordRareCommands,
   recordStamps,
+  recordWholeRecords,
 } from "./raft-scenes.ts";
 import { Recording } from "./recording.ts";
 import { recordAuthorities, recordClients, recordSecureDirectory } from "./secure-scenes.ts";
@@ -27,6 +28,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   "rare-commands": recordRareCommands,
   stamps: recordStamps,
   purged: recordPurged,
+  "whole-records": recordWholeRecords,
   "secure-directory": recordSecureDirectory,
   authorities: recordAuthorities,
   clients: recordClients,

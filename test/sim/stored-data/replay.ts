@@ -107,8 +107,13 @@ export class Replay implements AsyncDisposable {
       try {
         expect(response.status, `${request}: ${response.body.slice(0, 200)}`).toBe(status);
         const json = Buffer.from(response.body, "latin1").toString();
-        // Responses may gain fields. Lists must have the same length.
-        if (body !== null) expect({ body: JSON.parse(json) }, request).toMatchObject({ body });
+        // Responses may gain fields. Lists must have the same length, except that the gaps of the
+        // history may name new kinds of changes.
+        const isRecorded = (kind: unknown) => JSON.stringify(body).includes(JSON.stringify(kind));
+        const revive = (name: string, value: unknown): unknown =>
+          name === "Kinds" && Array.isArray(value) ? value.filter(isRecorded) : value;
+        if (body !== null)
+          expect({ body: JSON.parse(json, revive) }, request).toMatchObject({ body });
         return;
       } catch (error) {
         if (clock.now() > end) throw error;

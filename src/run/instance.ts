@@ -35,8 +35,6 @@ const INTERRUPTED_OUTPUT = "The app was stopped during a rollout, while it was n
 const FOREGROUND_ADVICE =
   "A service must keep running in the foreground. If the app moves to the background, turn that off";
 
-const ignore = (): void => {};
-
 interface Listener {
   /** Called when the app's status may have changed. */
   onChange(): void;
@@ -132,9 +130,9 @@ export class Instance implements Disposable {
     const wasHealthy =
       run === undefined || ((run.hasPassed || isBlind) && run.health !== "failing");
 
-    if (wasHealthy) await this.#leaveToProbesIfNeeded();
+    const isCutOff = wasHealthy && (await this.#prepareForSuccessor());
     this.#withdraw(isOnTrial ? "stopping" : "deregistered");
-    await this.#stopApp();
+    await this.#stopApp({ isCutOff });
 
     const end = run?.end;
     const wasKilled = end?.code === KILLED && run?.stopLevel !== "killed";
@@ -183,7 +181,7 @@ export class Instance implements Disposable {
     await saving;
     if (isRestart) {
       this.#phase.enter("restarting");
-      await this.#stopApp();
+      await this.#stopApp({ isCutOff: false });
     }
 
     let process: AppProcess;
@@ -224,38 +222,45 @@ export class Instance implements Disposable {
     if (!this.#phase.is("left-to-probes")) this.#phase.enter(phase);
   }
 
-  async #leaveToProbesIfNeeded(): Promise<void> {
+  /**
+   * Leaves the instance to its probes if the next wrapper might be unable to register it.
+   *
+   * @returns whether the catalog may not show the stop
+   */
+  async #prepareForSuccessor(): Promise<boolean> {
     const { service, log } = this.#options;
-    if (!this.#canLeaveToProbes) return;
+    if (!this.#hasProbes || this.#run?.hasPassed !== true) return false;
     const problem = await this.#registration.findSuccessorProblem();
-    if (problem === undefined) return;
+    if (problem === undefined || !this.#canLeaveToProbes) return problem !== undefined;
 
     const advice = `If it won't start again, run: rollcall services deregister -id=${service.ID}`;
     log(`Warning: leaving the instance registered, so that it can return: ${problem}. ${advice}`);
     this.#phase.enter("left-to-probes");
+    return true;
   }
 
   /** Publishes the phase, waits for callers to notice, and stops the app. */
-  async #stopApp(): Promise<void> {
+  async #stopApp({ isCutOff }: { isCutOff: boolean }): Promise<void> {
     const { platform, service, drainMs, log } = this.#options;
     const run = this.#run;
     // While the agent is out of reach, an earlier registration can list an app that never passed.
     const mayBeListed = run?.hasPassed === true || !this.#registration.isInSync;
     const hasCallers = service.Port > 0 && mayBeListed && run?.health !== "failing";
 
-    // An instance without a probe is never left to its probes, so an outage isn't known yet.
-    const isCutOff = this.#phase.is("left-to-probes");
-    const mayBeCutOff = isCutOff || run?.isProbeDropped === true;
-    using notices =
-      hasCallers && mayBeCutOff ? this.#registration.announceDrain(isCutOff) : undefined;
-
-    const announced = notices && pause(platform.clock, FIRST_NOTICE_MS, notices.firstSent);
+    const sent = new AbortController();
+    if (hasCallers && isCutOff) void this.#registration.announceDrain(() => sent.abort());
+    else sent.abort();
+    const announced = pause(platform.clock, FIRST_NOTICE_MS, sent.signal);
     await Promise.all([this.#registration.flush(), announced]);
     if (run === undefined) return;
 
     if (hasCallers && run.end === undefined && run.stopLevel === "none") {
       log(`Draining for ${drainMs / 1000}s`);
-      await waitAtMost(platform.clock, drainMs, run.ended.then(ignore));
+      await waitAtMost(
+        platform.clock,
+        drainMs,
+        run.ended.then(() => {}),
+      );
     }
     await run.stop();
   }

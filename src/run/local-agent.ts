@@ -15,14 +15,15 @@ const TIMEOUT_MS = 3000;
 /** Early in an outage, an agent can wait seven seconds for the servers to confirm a token. */
 const ANNOUNCE_TIMEOUT_MS = 10_000;
 
-export class LocalAgent implements Disposable {
+export class LocalAgent {
   readonly #api: AgentApi;
   readonly #options: RunOptions;
-  readonly #disposal = new AbortController();
+  readonly #signal: AbortSignal;
 
-  constructor(api: AgentApi, options: RunOptions) {
+  constructor(api: AgentApi, options: RunOptions, signal: AbortSignal) {
     this.#api = api;
     this.#options = options;
+    this.#signal = signal;
   }
 
   /** Returns the checks of the instance. The list is empty if the token can't see them. */
@@ -125,15 +126,10 @@ export class LocalAgent implements Disposable {
     await this.#as(token).request("PUT /v1/agent/check/deregister/:check", { path: id });
   }
 
-  /** Aborts the pending request, and all later ones. */
-  [Symbol.dispose](): void {
-    this.#disposal.abort();
-  }
-
   #as(token: string, rest?: { needs?: string; timeoutMs?: number }): Api {
     const { Name, Connect } = this.#options.service;
     const needs = `service:write on ${Name}${Connect ? ", and on its sidecar if it has one" : ""}`;
-    const limits = { timeoutMs: TIMEOUT_MS, signal: this.#disposal.signal };
+    const limits = { timeoutMs: TIMEOUT_MS, signal: this.#signal };
     return this.#api.within({ token, needs, ...limits, ...rest });
   }
 }

@@ -74,7 +74,7 @@ export class Registration implements Disposable {
   readonly #phase = new Phases(REGISTRATION_STEPS, "new");
   readonly #warning: Warning;
   readonly #tokenWarning: Warning;
-  #isDisposed = false;
+  readonly #disposal = new AbortController();
   #wake = new AbortController();
   #waiters: (() => void)[] = [];
   /** The token and the definition of the last registration, without the process check's status. */
@@ -85,7 +85,7 @@ export class Registration implements Disposable {
 
   constructor(api: AgentApi, file: StateFile, options: RunOptions, registrant: Registrant) {
     this.#api = api;
-    this.#agent = new LocalAgent(api, options);
+    this.#agent = new LocalAgent(api, options, this.#disposal.signal);
     this.#options = options;
     this.#registrant = registrant;
     this.#file = file;
@@ -99,27 +99,14 @@ export class Registration implements Disposable {
     return this.#tokenWarning.isRaised;
   }
 
-  /**
-   * Until it is disposed, tells callers by gossip that the instance is about to stop. It does so
-   * only if they may not learn that from the catalog.
-   *
-   * @param isCutOff whether that is already known
-   * @returns `firstSent`, which aborts once the first notice is sent, has failed, or isn't needed
-   */
-  announceDrain(isCutOff: boolean): Disposable & { readonly firstSent: AbortSignal } {
-    const [stopped, sent] = [new AbortController(), new AbortController()];
-    void this.#keepAnnouncing(isCutOff, () => sent.abort(), stopped.signal);
-    return { firstSent: sent.signal, [Symbol.dispose]: () => stopped.abort() };
-  }
-
-  async #keepAnnouncing(isCutOff: boolean, onSent: () => void, signal: AbortSignal): Promise<void> {
-    if (!isCutOff && (await this.findSuccessorProblem()) === undefined) return onSent();
-    for (let count = 0; !signal.aborted; count += 1) {
+  /** Tells callers by gossip that the instance is about to stop, until the wrapper exits. */
+  async announceDrain(onSent: () => void): Promise<void> {
+    for (let count = 0; !this.#disposal.signal.aborted; count += 1) {
       // The sync fails for the same reasons, and reports them.
       await this.#agent.announceDrain().catch(() => {});
       onSent();
       const pauseMs = ANNOUNCE_PAUSES_MS[count] ?? ANNOUNCE_PAUSE_MAX_MS;
-      await pause(this.#options.platform.clock, pauseMs, signal);
+      await pause(this.#options.platform.clock, pauseMs, this.#disposal.signal);
     }
   }
 
@@ -148,19 +135,18 @@ export class Registration implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#isDisposed = true;
-    this.#agent[Symbol.dispose]();
+    this.#disposal.abort();
     this.wake();
   }
 
   async #keepSyncing(): Promise<void> {
     const { platform, timeoutMs } = this.#options;
-    while (!this.#isDisposed) {
+    while (!this.#disposal.signal.aborted) {
       const wake = (this.#wake = new AbortController());
       const waiters = this.#waiters.splice(0);
 
       const problem = await this.#syncWithCurrentToken().catch(messageOf);
-      if (this.#isDisposed) return;
+      if (this.#disposal.signal.aborted) return;
       this.isInSync = problem === undefined;
       if (problem === undefined) this.#warning.clear("The agent has the instance's state again");
       else this.#warning.raise(`cannot update the instance's registration: ${problem}`);
@@ -232,12 +218,10 @@ export class Registration implements Disposable {
 
     // An agent responds to another service's token with no checks, and not with an error.
     const isBlind = own === undefined && this.#isOnTest(token);
-    if (!isBlind) {
-      if (this.node !== "") {
-        this.nodeAddress ??= await this.#agent.readNodeAddress(this.node, token);
-      }
-      await this.#followMaintenance(checks, token);
+    if (!isBlind && this.node !== "") {
+      this.nodeAddress ??= await this.#agent.readNodeAddress(this.node, token);
     }
+    if (!isBlind) await this.#followMaintenance(checks, token);
     const stale = isBlind ? [] : this.#report(checks);
     const wanted = this.#registrant.wanted();
     if (wanted === undefined) {
@@ -345,8 +329,7 @@ export class Registration implements Disposable {
 
   /**
    * An agent that can't see the app's socket keeps connecting, which harms some databases. With a
-   * check command, its first connection suffices, because that shows that callers can reach the
-   * app.
+   * check command, the first connection suffices: it shows that callers can reach the app.
    */
   #shouldDropProbe(run: AppRun, [probe]: readonly HealthCheck[]): boolean {
     const mayDrop = this.#options.probe === "listening" && run.hasCheckCommand && !run.hasPassed;

@@ -437,11 +437,11 @@ test("the question about an unused token is not a use of it", async () => {
   const { acl, token, sweep } = await setUpIdle();
   const call = vi.spyOn(acl.delegate, "call");
   await sweep(2);
-  const uses = call.mock.calls.map(([method, args]) => useOfRpc(method, args, ""));
+  const uses = call.mock.calls.map(([method, args]) => useOfRpc(method, undefined, args, ""));
   expect(uses).toEqual([undefined]);
 
   const other = { IsRefresh: true, Token: token.SecretID, TokenID: "another token" };
-  expect(useOfRpc("ACL.TokenRead", other, "")).toBeDefined();
+  expect(useOfRpc("ACL.TokenRead", undefined, other, "")).toBeDefined();
 });
 
 test("one call confirms an unchanged token, even if other tokens and policies change", async () => {

@@ -34,6 +34,7 @@ export {
   changesPermissions,
   consulNameOf,
   isRepeatable,
+  servicesReturnedBy,
   METHODS,
   priorityOf,
   routingOf,

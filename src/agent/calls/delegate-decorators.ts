@@ -1,6 +1,7 @@
 /** Delegates that add metrics, a token or a limit of staleness to another delegate's calls. */
 import type { Labels, Meter } from "../../platform/index.ts";
 import {
+  servicesReturnedBy,
   failedServerOf,
   type Answer,
   type Delegate,
@@ -192,7 +193,7 @@ export function withUsage(delegate: Delegate, usage: UsageSink | undefined): Del
   if (usage === undefined) return delegate;
   return {
     call(method, args, options) {
-      const use = useOfRpc(method, args, "");
+      const use = useOfRpc(method, servicesReturnedBy(method), args, "");
       if (use === undefined) return delegate.call(method, args, options);
       usage.start(use);
       return delegate.call(method, args, options).finally(() => usage.end(use));

@@ -35,7 +35,7 @@ import {
   type WriteReply,
 } from "../methods/server-codecs.ts";
 import type { PushStream } from "../methods/server-hooks.ts";
-import { callerOf, type RpcHandlers } from "../methods/table.ts";
+import { servicesReturnedBy, callerOf, type RpcHandlers } from "../methods/table.ts";
 import { AT_ONCE_MAX_BYTES, encodeLargeReply, hasManyLargeReplies } from "./large-replies.ts";
 import { SMALL_REPLY_BYTES, type ReplyQueue } from "./reply-queue.ts";
 import {
@@ -414,8 +414,15 @@ export class ServerStream implements StreamEvents, PushStream {
     // forwarding server may not have its token or its key yet. If the call comes from the API of
     // that server, it is recorded without a source, because only that server knows the caller.
     const usage = handlers.recorder?.usage;
+    const method = header.ServiceMethod;
     const use =
-      usage && useOfRpc(header.ServiceMethod, this.#args, origin === from ? undefined : source);
+      usage &&
+      useOfRpc(
+        method,
+        servicesReturnedBy(method),
+        this.#args,
+        origin === from ? undefined : source,
+      );
     if (use) usage.start(use);
     const handled = decoded(handlers, this.#aborting.signal, source, this);
     (own === undefined ? handled : disposeAfter(handled, own)).then(

@@ -2,7 +2,7 @@
 import type { Caller } from "../../limits/index.ts";
 import type { Codec } from "../../model/index.ts";
 import type { Priority } from "../../platform/index.ts";
-import type { CallRecorder } from "../top/index.ts";
+import type { CallRecorder, ReturnedServices } from "../top/index.ts";
 import { ACL } from "./acl.ts";
 import { AGENT_TASK } from "./agent-task.ts";
 import { CATALOG } from "./catalog.ts";
@@ -79,6 +79,10 @@ export const METHODS: {
 } = DEFINITIONS;
 
 export const routingOf = (method: MethodName): Routing => METHODS[method].routing;
+
+/** Returns the services that a method declares. The name can be that of an unknown method. */
+export const servicesReturnedBy = (method: string): ReturnedServices | undefined =>
+  (METHODS[method as RemoteMethodName] as CallTraits | undefined)?.returnsServices;
 
 /** Returns the name of a call in Consul's protocol. */
 export const consulNameOf = <M extends MethodName>(method: M, args: Methods[M]["args"]): string =>

@@ -2,28 +2,10 @@
  * How agents route, limit and measure the calls of a method. No other file decides this by the name
  * of a method.
  */
+import type { ReturnedServices } from "../top/index.ts";
 
 /** The limit of `limits.request_limits` against which a call counts. */
 export type Rate = "read" | "write" | "exempt";
-
-/**
- * The services that a call can return. `rollcall usage` records calls by this declaration, and
- * `test/sim/agent/service-declarations.test.ts` fails for a method or a route that lacks it.
- *
- * - `named`: the service that the call names.
- * - `all`: any service, in a listing.
- * - `of-node`: a listing of the services on the node that the call names.
- * - `of-query`: the service of a prepared query.
- * - `of-transaction`: the instances and checks that the operations of a transaction read.
- * - `configured`: only gateways and services in config entries, which are never unused.
- */
-export type ReturnedServices =
-  | "named"
-  | "all"
-  | "of-node"
-  | "of-query"
-  | "of-transaction"
-  | "configured";
 
 /** The traits of all methods, also of those that servers call on each other. */
 export interface CallTraits {

@@ -6,5 +6,4 @@ export { CallRecorder } from "./call-recorder.ts";
 export { subjectOf, subjectOfArgs, type AnsweredCall } from "./answered-call.ts";
 export * from "./using-call.ts";
 export { LocalLookups } from "./local-lookups.ts";
-export type { ReturnedServices } from "../methods/traits.ts";
 export type { Viewer } from "./recording.ts";

@@ -4,9 +4,26 @@
  */
 import { unreachable } from "../../errors/index.ts";
 import { keyGroupOf, type TxnOp } from "../../model/index.ts";
-import { METHODS, type RemoteMethodName } from "../methods/table.ts";
-import type { CallTraits, ReturnedServices } from "../methods/traits.ts";
 import { subjectOf } from "./answered-call.ts";
+
+/**
+ * The services that a call can return. `rollcall usage` records calls by this declaration, and
+ * `test/sim/agent/service-declarations.test.ts` fails for a method or a route that lacks it.
+ *
+ * - `named`: the service that the call names.
+ * - `all`: any service, in a listing.
+ * - `of-node`: a listing of the services on the node that the call names.
+ * - `of-query`: the service of a prepared query.
+ * - `of-transaction`: the instances and checks that the operations of a transaction read.
+ * - `configured`: only gateways and services in config entries, which are never unused.
+ */
+export type ReturnedServices =
+  | "named"
+  | "all"
+  | "of-node"
+  | "of-query"
+  | "of-transaction"
+  | "configured";
 
 export interface UsingCall {
   /** The IP address of the caller; "" for this agent. Undefined if this server does not know it. */
@@ -140,9 +157,7 @@ function subjectsOfServices(returned: ReturnedServices, args: Args): readonly st
   }
 }
 
-function subjectsOfArgs(method: string, args: Args): readonly string[] {
-  const traits = METHODS[method as RemoteMethodName] as CallTraits | undefined;
-  if (traits?.returnsServices) return subjectsOfServices(traits.returnsServices, args);
+function subjectsOfKeyCall(method: string, args: Args): readonly string[] {
   if (method === "KVS.ListKeys") {
     return [subjectOfKeys(args.Prefix ?? "", args.Seperator || args.Search ? "names" : "tree")];
   }
@@ -161,6 +176,7 @@ function subjectsOfArgs(method: string, args: Args): readonly string[] {
  */
 export function useOfRpc(
   method: string,
+  returned: ReturnedServices | undefined,
   given: unknown,
   source: string | undefined,
 ): UsingCall | undefined {
@@ -173,7 +189,7 @@ export function useOfRpc(
     source,
     token: typeof args.Token === "string" ? args.Token : "",
     datacenter: typeof args.Datacenter === "string" ? args.Datacenter : "",
-    subjects: subjectsOfArgs(method, args),
+    subjects: returned ? subjectsOfServices(returned, args) : subjectsOfKeyCall(method, args),
     // Only the DNS server of a Rollcall agent asks for this status.
     isDns: args.Status === "not-critical" || args.IsDns === true,
     isVisit: args.IsVisit === true,

@@ -44,7 +44,7 @@ export interface Run {
   readonly isFirst?: boolean;
   /** The time at which the run has stopped, if its server had left the cluster. */
   readonly leftMs?: number;
-  /** The last time at which another server has seen this server join the gossip pool. */
+  /** The last time at which another server has seen this server return after a leave. */
   readonly joinedMs?: number;
 }
 

@@ -95,6 +95,8 @@ export class ServerUsage implements AsyncDisposable {
   readonly #writes = new SerialQueue();
   /** The IDs of the other servers that have not left the pool. */
   readonly #present = new Set<string>();
+  /** The IDs of the servers that this one has seen leave the pool. */
+  readonly #left = new Set<string>();
   /** The IDs of the servers that know of this run. */
   readonly #informed = new Set<string>();
   /**
@@ -180,7 +182,11 @@ export class ServerUsage implements AsyncDisposable {
     if (server === undefined || server.id === this.#options.nodeId) return;
     // The pool also reports servers that have left long ago. These receive no calls.
     const isPresent = !["left", "reaped", "foreign"].includes(server.status);
-    if (isPresent && !this.#present.has(server.id)) this.#runs.markJoined(server.id, this.#nowMs);
+    // The first status of a member can be outdated, so only a return after a leave counts.
+    if (server.status === "alive" && this.#left.delete(server.id)) {
+      this.#runs.markJoined(server.id, this.#nowMs);
+    }
+    if (server.status === "left") this.#left.add(server.id);
     if (this.#present.delete(server.id) || isPresent) this.#runs.markSeen(server, this.#nowMs);
     if (isPresent) this.#present.add(server.id);
     this.#informed.delete(server.id);

@@ -42,6 +42,12 @@ test(
   },
 );
 
+test("is exact if the servers restart after one has left", { tags: "extended" }, async () => {
+  const counts = await runSeeds({ from: 6, count: 1 });
+  expect(counts).toMatchObject({ replacement: 1, "restart of all": 2 });
+  expect(counts["unknown"]).toBeUndefined();
+});
+
 test("is safe if a restarted server is lost just after it has caught up", async () => {
   const counts = await runSeeds({ from: 987_661_490_122, count: 1 });
   expect(counts).toMatchObject({ "damaged file": 1, "lost server": 1 });

@@ -187,7 +187,7 @@ export async function recordPurged(recording: Recording): Promise<void> {
   await recording.request(FIRST, "GET history?kind=key&values");
 }
 
-/** A history with a prepared query, the expiry time of a deleted key, and a count of excluded keys. */
+/** A history with a prepared query, an expiry time, and a count of excluded keys. */
 export async function recordWholeRecords(recording: Recording): Promise<void> {
   const start = () => recording.startAgent("s1", FIRST, "-server", "-bootstrap", SETTINGS);
   const server = start();

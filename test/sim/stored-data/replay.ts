@@ -112,8 +112,8 @@ export class Replay implements AsyncDisposable {
         const isRecorded = (kind: unknown) => JSON.stringify(body).includes(JSON.stringify(kind));
         const revive = (name: string, value: unknown): unknown =>
           name === "Kinds" && Array.isArray(value) ? value.filter(isRecorded) : value;
-        if (body !== null)
-          expect({ body: JSON.parse(json, revive) }, request).toMatchObject({ body });
+        if (body === null) return;
+        expect({ body: JSON.parse(json, revive) }, request).toMatchObject({ body });
         return;
       } catch (error) {
         if (clock.now() > end) throw error;

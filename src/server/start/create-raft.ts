@@ -18,8 +18,7 @@ import { RaftConsensus, type RaftConsensusOptions } from "../consensus/raft-cons
 import { openRecoveredRaftStorage } from "../consensus/raft-storage.ts";
 import { timeCommands, timeTransport } from "../monitoring/server-metrics.ts";
 import type { ApplyEffects } from "../state/index.ts";
-import { createPurger } from "./purge-keys.ts";
-import { recordHistory } from "./record-history.ts";
+import { createPurger, recordHistory } from "./record-history.ts";
 import type { LocalState, ServerSetup } from "../server-setup.ts";
 
 /** The time that another server has to name its Raft peers before a bootstrap. */

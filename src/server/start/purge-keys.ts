@@ -1,5 +1,5 @@
 /**
- * Connects purges to Raft, and to the other servers. `history/purger.ts` has the fault model.
+ * Starts purges, and reports their progress. `history/purger.ts` has the fault model.
  *
  * The leader commits the record of a purge, and then only asks the servers for their progress.
  */
@@ -10,18 +10,9 @@ import { createUuid, type PurgeStatus, type ServerPurge } from "../../model/inde
 import { deadlineSignal } from "../../platform/index.ts";
 import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
 import { openBackupStorage, parseBackupName, type BackupName } from "../backup/index.ts";
-import type { Consensus } from "../consensus/consensus.ts";
 import type { Purges } from "../endpoints/index.ts";
-import {
-  findPurge,
-  purgeCommand,
-  Purger,
-  type History,
-  type PurgeRecord,
-  type PurgeTarget,
-} from "../history/index.ts";
+import { findPurge, purgeCommand, type PurgeRecord, type PurgeTarget } from "../history/index.ts";
 import { BACKUP_NAME } from "../import/consul-data-dir.ts";
-import { spoolPathOf } from "../rpc-port/snapshot-endpoint.ts";
 import type { ServerSetup } from "../server-setup.ts";
 import type { Store } from "../state/index.ts";
 import type { Wan } from "./connect-servers.ts";
@@ -32,30 +23,6 @@ const WAIT_MS = 3000;
 const CALL_TIMEOUT_MS = 3 * WAIT_MS;
 
 type PurgeId = Parameters<Purges["reportOwn"]>[0];
-
-export function createPurger(
-  { platform, logger, config }: ServerSetup,
-  store: Store,
-  consensus: Consensus,
-  history: History,
-): Purger {
-  const dataDir = config.devMode ? undefined : config.dataDir;
-  return new Purger({
-    platform,
-    logger: logger.named("history"),
-    store,
-    history,
-    dataDir,
-    log: {
-      oldestIndex: () => consensus.oldestIndex,
-      eraseThrough: async (index) => {
-        await consensus.eraseThrough(index);
-        // A crash during a restore leaves this file. A running restore keeps it open.
-        if (dataDir !== undefined) await platform.disk.remove(spoolPathOf(dataDir));
-      },
-    },
-  });
-}
 
 interface PurgeParts {
   readonly store: Store;

@@ -4,7 +4,8 @@ import type { HistoryPurge } from "../../model/index.ts";
 import type { RpcPool } from "../../rpc/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
-import { History } from "../history/index.ts";
+import { History, Purger } from "../history/index.ts";
+import { spoolPathOf } from "../rpc-port/snapshot-endpoint.ts";
 import type { Store } from "../state/index.ts";
 import type { ServerSetup } from "../server-setup.ts";
 
@@ -61,6 +62,30 @@ export function recordHistory(setup: ServerSetup, store: Store, consensus: Conse
     logger.error("failed to record the history of a change", { error: messageOf(error) }),
   );
   return history;
+}
+
+export function createPurger(
+  { platform, logger, config }: ServerSetup,
+  store: Store,
+  consensus: Consensus,
+  history: History,
+): Purger {
+  const dataDir = config.devMode ? undefined : config.dataDir;
+  return new Purger({
+    platform,
+    logger: logger.named("history"),
+    store,
+    history,
+    dataDir,
+    log: {
+      oldestIndex: () => consensus.oldestIndex,
+      eraseThrough: async (index) => {
+        await consensus.eraseThrough(index);
+        // A crash during a restore leaves this file. A running restore keeps it open.
+        if (dataDir !== undefined) await platform.disk.remove(spoolPathOf(dataDir));
+      },
+    },
+  });
 }
 
 /**

@@ -162,6 +162,8 @@ class DiskRegistrationStore implements RegistrationStore {
   readonly #lapsedTtlStates = new Set<string>();
   /** The writes in progress that change the status of a check, by check ID. */
   readonly #statusWrites = new Map<string, Promise<void>>();
+  /** The TTL checks whose last update may have left a healthier status on the disk. */
+  readonly #unsavedStatuses = new Set<string>();
 
   constructor(options: RegistrationStoreOptions) {
     this.#options = options;
@@ -384,10 +386,14 @@ class DiskRegistrationStore implements RegistrationStore {
     if (check === undefined) return;
     const expiresS = Math.floor((platform.clock.wallMs() + ttlMs) / 1_000);
     const status = check.Status as CheckStatus;
-    const isChange = this.#ttlStates.get(checkId)?.status !== status;
+    const isChange =
+      this.#unsavedStatuses.delete(checkId) || this.#ttlStates.get(checkId)?.status !== status;
     this.#ttlStates.set(checkId, { checkId, status, output: check.Output, expiresS });
     let failure: unknown;
-    const written = this.#writeTtlState(checkId).catch((error: unknown) => void (failure = error));
+    const written = this.#writeTtlState(checkId).catch((error: unknown) => {
+      failure = error;
+      this.#unsavedStatuses.add(checkId);
+    });
     const wait = isChange ? waitAtMost(platform.clock, STATUS_WAIT_MS, written) : undefined;
     if (wait !== undefined) this.#statusWrites.set(checkId, wait);
     await this.#statusWrites.get(checkId);

@@ -156,6 +156,7 @@ test("refuses a failure that leaves the passing status on a read-only disk", asy
   }
 
   await expect(services.updateTtl("c", "critical", "")).rejects.toThrow("read-only");
+  await expect(services.updateTtl("c", "critical", ""), "a retry").rejects.toThrow("read-only");
   expect(state.checks.get("c")?.check.Status).toBe("critical");
   await stop();
 });

@@ -54,7 +54,7 @@ export class OutputSchedule {
       const jitter = 0.5 + random.float();
       pace = { jitter, result, changedAt: now, writtenAt: now, pauseMs: 0, pending: undefined };
       this.#paces.set(checkId, pace);
-      if (isUnwritten) this.#writeAt(now, checkId, pace);
+      if (isUnwritten) this.#write(checkId, pace);
       return;
     }
 
@@ -82,15 +82,18 @@ export class OutputSchedule {
 
   #writeAt(dueAt: number, checkId: string, pace: Pace): void {
     if (pace.pending !== undefined && pace.pending.dueAt <= dueAt) return;
-    const { platform, intervalMs, write } = this.#options;
+    const { clock } = this.#options.platform;
     cancel(pace);
-    const timer = platform.clock.after(Math.max(0, dueAt - platform.clock.now()), () => {
-      pace.pending = undefined;
-      pace.writtenAt = platform.clock.now();
-      pace.pauseMs = Math.min(intervalMs(), 2 * pace.pauseMs || FAILING_DELAY_MS / 4);
-      write(checkId, pace.result);
-    });
+    const timer = clock.after(Math.max(0, dueAt - clock.now()), () => this.#write(checkId, pace));
     pace.pending = { dueAt, timer };
+  }
+
+  #write(checkId: string, pace: Pace): void {
+    const { platform, intervalMs, write } = this.#options;
+    pace.pending = undefined;
+    pace.writtenAt = platform.clock.now();
+    pace.pauseMs = Math.min(intervalMs(), 2 * pace.pauseMs || FAILING_DELAY_MS / 4);
+    write(checkId, pace.result);
   }
 }
 

@@ -205,3 +205,15 @@ test("a repeated update leaves other failed writes to the scheduled retry", asyn
   expect(await agent.catalogChecks()).toMatchObject([{ Status: "critical" }, {}]);
   agent.close();
 });
+
+test("the first update returns once the catalog has its output", async () => {
+  const agent = localAgentUnderTest();
+  await agent.antiEntropy.start();
+  await agent.services.registerCheck(check({ Name: "c", TTL: HOUR }), "api");
+  agent.calls.length = 0;
+
+  await agent.services.updateTtl("c", "critical", "no database");
+  expect(agent.calls).toHaveLength(1);
+  expect(await agent.catalogChecks()).toMatchObject([{ Output: "no database" }]);
+  agent.close();
+});

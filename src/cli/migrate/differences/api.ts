@@ -15,6 +15,11 @@ export const API = {
     reason: "They belong to features that Consul does not have",
     noDetector: BY_REQUESTS,
   },
+  "first-output": {
+    text: "The first update of a TTL check writes its output to the catalog, even if the status stays the same",
+    reason: "Operators must see the current reason for a failure",
+    noDetector: EVERYWHERE,
+  },
   "lenient-requests": {
     text: "Rollcall accepts a mesh-native service without a port, and the `CheckID` field in a check registration. It also accepts an empty or default namespace or partition in more places than Consul",
     reason: "Agents and clients written for older versions of Consul must keep working",

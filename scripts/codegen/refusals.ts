@@ -72,6 +72,8 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
       "A service could run code on other machines or impersonate a server"),
     refusal("data", "A service with invalid upstreams or exposed paths in a transaction",
       "The service would be stored without them. Consul drops the whole `Proxy` field in a transaction", { http: /with TxnOp\S+\.Proxy\..* → 409 / }),
+    refusal("data", "A check whose `Definition` has `***` in place of [hidden credentials](../../SECURITY.md#where-secrets-appear)",
+      "The check would lose its credentials and fail"),
     refusal("data", "An invalid or outdated `fence`, or an invalid `ttl`, in a KV write",
       "A client that has lost its lock could overwrite the key, or the key would never expire", { http: /\/v1\/kv\/x with (fence|ttl)=/ }),
     refusal("records", "A namespace other than `default` or `*` in transactions, prepared queries and `/v1/internal/acl`",

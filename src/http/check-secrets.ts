@@ -5,6 +5,7 @@
  * write the check gets it unchanged, because consul-esm runs it, and Terraform compares it.
  */
 import type { Authorizer } from "../acl/index.ts";
+import { mapValues } from "../collections/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { hideCredentials } from "../http-client/index.ts";
 import { oncePer, type HealthCheck } from "../model/index.ts";
@@ -33,6 +34,7 @@ const LISTS: Readonly<Partial<Record<MethodName, string>>> = {
   "Txn.Read": "Results",
 };
 const HIDDEN = "***";
+const HIDDEN_IN_URL = /(^|\/\/)\*{3}@|[?#]\*{3}$/;
 
 /**
  * Returns the reply of a method as the request's token may see it. The result is a promise only if
@@ -57,6 +59,27 @@ export function hideCheckSecrets<R>(
     const shown = writable.size === 0 ? hideAll(items) : hideExcept(items, writable);
     return { ...reply, value: { ...value, [name]: shown } };
   });
+}
+
+/**
+ * Refuses a check that one token has read and another writes back, which would lose its
+ * credentials.
+ *
+ * @throws {RollcallError} `request/bad`
+ */
+export function rejectHiddenSecrets({ Definition }: HealthCheck): void {
+  const { HTTP, Header, Body, ScriptArgs } = Definition;
+  const field = Object.entries({
+    HTTP: HIDDEN_IN_URL.test(HTTP),
+    Header: Object.values(Header ?? {}).some((values) => values?.includes(HIDDEN)),
+    Body: Body === HIDDEN,
+    ScriptArgs: ScriptArgs?.includes(HIDDEN),
+  }).find(([, isHidden]) => isHidden)?.[0];
+  if (field === undefined) return;
+  throw new RollcallError(
+    "request/bad",
+    `The check has ${HIDDEN} in place of credentials in Definition.${field}. To get them, read the check with a token that can write it`,
+  );
 }
 
 /** Runs for each lookup, so it calls no function for an ordinary check. */
@@ -103,7 +126,7 @@ function withoutSecrets(check: HealthCheck): HealthCheck {
   const Definition = {
     ...check.Definition,
     HTTP: hideCredentials(HTTP),
-    Header: Header && Object.fromEntries(Object.keys(Header).map((name) => [name, [HIDDEN]])),
+    Header: Header && mapValues(Header, (values) => values?.map(() => HIDDEN) ?? null),
     Body: Body && HIDDEN,
     ScriptArgs: ScriptArgs?.map(() => HIDDEN) ?? null,
   };

@@ -19,6 +19,7 @@ import {
 } from "../../model/index.ts";
 import type { Methods } from "../../rpc/index.ts";
 import { checkObject, serviceObject } from "../audit.ts";
+import { rejectHiddenSecrets } from "../check-secrets.ts";
 import {
   CACHED_PARAMETERS,
   CATALOG_PARAMETERS,
@@ -103,6 +104,9 @@ const fromCaller = (request: HttpRequest) => ({ Token: tokenOf(request), IsFromC
 async function register(request: HttpRequest): Promise<HttpResponse> {
   const body = await readRegistration(request);
   requireLocalScope({ PeerName: body.Service?.PeerName ?? "" });
+  for (const check of [body.Check, ...(body.Checks ?? [])]) {
+    if (check !== null) rejectHiddenSecrets(check);
+  }
   await request.context.delegate.call("Catalog.Register", { ...body, ...fromCaller(request) });
   return respond(doneBody(true));
 }

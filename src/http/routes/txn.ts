@@ -14,7 +14,7 @@ import {
 } from "../../model/index.ts";
 import { checkObject, serviceObject } from "../audit.ts";
 import { rejectBlockedKey } from "../blocked-endpoints.ts";
-import { hideCheckSecrets } from "../check-secrets.ts";
+import { hideCheckSecrets, rejectHiddenSecrets } from "../check-secrets.ts";
 import {
   DC_PARAMETERS,
   queryOptions,
@@ -166,15 +166,10 @@ function serviceOp(op: NonNullable<ApiTxnOp["Service"]>): NonNullable<TxnOp["Ser
 function checkOp(op: NonNullable<ApiTxnOp["Check"]>): NonNullable<TxnOp["Check"]> {
   const { Namespace, Partition, PeerName, ...Check } = op.Check;
   requireLocalScope({ Namespace, Partition, PeerName });
-  return {
-    Verb: op.Verb,
-    Check: {
-      ...ZERO_CHECK,
-      ...Check,
-      Definition: { ...ZERO_CHECK_DEFINITION, ...Check.Definition },
-      CreateIndex: 0,
-    },
-  };
+  const Definition = { ...ZERO_CHECK_DEFINITION, ...Check.Definition };
+  const check = { ...ZERO_CHECK, ...Check, Definition, CreateIndex: 0 };
+  if (op.Verb === "set" || op.Verb === "cas") rejectHiddenSecrets(check);
+  return { Verb: op.Verb, Check: check };
 }
 
 const auditTransaction: Audit<ApiTxnOps> = ({ body }) =>

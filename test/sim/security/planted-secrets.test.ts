@@ -95,6 +95,31 @@ test("a token that can write one of two external checks reads only that definiti
   });
 });
 
+test("a definition with hidden credentials can't replace the real one", async () => {
+  const { client, root, readerToken, externalUrl } = cluster;
+  const read = async (token: string) => {
+    const { body } = await client.call("GET /v1/health/checks/db", undefined, token);
+    return (JSON.parse(body) as [{ Definition: Record<string, unknown> }])[0];
+  };
+  const [hidden, real] = [await read(readerToken), await read(root)];
+  const write = async (Check: object) => [
+    await client.call(
+      "PUT /v1/catalog/register",
+      { Node: "db-1", SkipNodeUpdate: true, Check },
+      root,
+    ),
+    await client.call("PUT /v1/txn", [{ Check: { Verb: "set", Check } }], root),
+  ];
+
+  for (const field of ["HTTP", "Header", "Body", "ScriptArgs"]) {
+    const Definition = { ...real.Definition, [field]: hidden.Definition[field] };
+    const refusal = { status: 400, body: expect.stringContaining(`Definition.${field}`) };
+    expect(await write({ ...real, Definition })).toMatchObject([refusal, refusal]);
+  }
+  expect(await write(real)).toMatchObject([{ status: 200 }, { status: 200 }]);
+  expect((await read(root)).Definition["HTTP"]).toBe(externalUrl);
+});
+
 test("DNS shows no secret", async () => {
   const answers = await cluster.lookUp(
     "orders.service",

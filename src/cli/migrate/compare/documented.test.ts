@@ -24,6 +24,7 @@ function idOf({ route = "GET /v1/health/service/:name", status = 200, body, ...f
 
 const byCase = { dependsOnCase: () => true };
 const gateway = { route: "GET /v1/catalog/gateway-services/:name" };
+const url = { field: "body[].Checks[].Definition.HTTP" };
 const alias = { route: "DNS A service", field: "body.Answer[]", body: { Type: "CNAME" } };
 
 test.each<[id: string, other: string, documented: Facts, change: Facts]>([
@@ -49,6 +50,18 @@ test.each<[id: string, other: string, documented: Facts, change: Facts]>([
     "gateway-indexes",
     "a missing index",
     { ...gateway, field: "body[].CreateIndex", consul: 1, rollcall: 2 },
+    { rollcall: undefined },
+  ],
+  [
+    "hidden-check-credentials",
+    "another host",
+    { ...url, consul: "http://me:pw@db/?a=b", rollcall: "http://***@db/?***" },
+    { rollcall: "http://***@web/?***" },
+  ],
+  [
+    "hidden-check-credentials",
+    "a missing header",
+    { field: "body[].Definition.Header.*", consul: "Bearer a", rollcall: "***" },
     { rollcall: undefined },
   ],
   [

@@ -3,6 +3,7 @@
  * because a mismatch that it accepts no longer fails the comparison.
  */
 import { isRecord } from "../../../encoding/json/index.ts";
+import { hideCredentials } from "../../../http-client/index.ts";
 import type { ReadView } from "../../../server/state/index.ts";
 import type { Answer } from "./ask.ts";
 import type { Mismatch } from "./mismatches.ts";
@@ -84,6 +85,12 @@ function isUndocumentedDetail({ answers, field, path, consul, rollcall }: Eviden
   );
 }
 
+function isHiddenCredential({ field, consul, rollcall }: Evidence): boolean {
+  if (typeof consul !== "string") return false;
+  if (field.endsWith(".Definition.HTTP")) return rollcall === hideCredentials(consul);
+  return /\.Definition\.(Header\.\*|Body|ScriptArgs\[\])$/.test(field) && rollcall === "***";
+}
+
 /** The rules, by the ID of their row in the table of differences. */
 export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
   "acl-case": isAclCase,
@@ -93,6 +100,7 @@ export const DOCUMENTED: Readonly<Record<string, (it: Evidence) => boolean>> = {
     it.consul === undefined &&
     !it.mayReadAll &&
     ["passing", "keys", "recurse"].some((name) => hasParameter(it, name)),
+  "hidden-check-credentials": isHiddenCredential,
   "gateway-indexes": ({ question, field, consul, rollcall }) =>
     question.route.includes("gateway-services") &&
     /\.(Create|Modify)Index$/.test(field) &&

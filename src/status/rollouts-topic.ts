@@ -6,6 +6,7 @@
 import type { ServiceState } from "@rollcall/client";
 import type { Facts } from "./facts.ts";
 import { gone, problem, resolved, UNKNOWN, type Findings, type Problem } from "./findings.ts";
+import { SEVERAL_CHANGES } from "./run-metadata.ts";
 
 const RUNBOOK = "docs/runbooks/rollouts.md";
 
@@ -43,18 +44,24 @@ export function judgeRollouts({ catalog, leader }: Facts): Findings {
  * complete rollout stays, so only an operator can decide whether it is the cause.
  */
 export function recentChanges(services: readonly ServiceState[]): (found: Problem) => Problem {
-  // Any instance can publish any text, and an operator may paste the command.
-  const changed = services.filter(({ RecentChange = "" }) => /^\d+$/.test(RecentChange));
-  const indexes = new Map(changed.map(({ Name, RecentChange }) => [Name, RecentChange]));
+  const hints = new Map(services.map(({ Name, RecentChange }) => [Name, hintOf(RecentChange)]));
 
   return (found) => {
-    const index = indexes.get(found.Service ?? "");
-    if (index === undefined || found.IsPlanned) return found;
-    const hint = `Its settings changed recently, at index ${index}. To revert: rollcall undo ${index}`;
+    const hint = hints.get(found.Service ?? "");
+    if (hint === undefined || found.IsPlanned) return found;
     const extend = (text: string): string => `${text.replace(/\.$/, "")}. ${hint}`;
     const { Text, TextWithoutOutput: short } = found;
     return { ...found, Text: extend(Text), ...(short && { TextWithoutOutput: extend(short) }) };
   };
+}
+
+function hintOf(change = ""): string | undefined {
+  if (change === SEVERAL_CHANGES) {
+    return "Its settings changed recently, possibly in several writes. To find them: rollcall history -kind=key";
+  }
+  // Any instance can publish any text, and an operator may paste the command.
+  if (!/^\d+$/.test(change)) return undefined;
+  return `Its settings changed recently, at index ${change}. To revert: rollcall undo ${change}`;
 }
 
 /** Returns a warning for each service that might not start during an outage. */

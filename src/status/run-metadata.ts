@@ -19,13 +19,16 @@ export const RUN_META = {
   result: "run-result",
   /** Why the rollout doesn't proceed; see `formatProblem`. It is absent otherwise. */
   problem: "run-problem",
-  /** The index of the change that brought the running settings, while they are on probation. */
+  /** During probation: the index of the change that brought the settings, or `SEVERAL_CHANGES`. */
   change: "run-change",
   /** Why the instance can't save its state file, for as long as that lasts. */
   unsaved: "run-unsaved",
   /** The process check's last crash report, for as long as the app keeps crashing. */
   crashes: CRASHES_META,
 } as const;
+
+/** Says that no single undo is known to lead back to the earlier settings. */
+export const SEVERAL_CHANGES = "several";
 
 /** The key below a prefix that `kv sync -retry` changes. It changes only the revision. */
 export const RETRY_KEY = ".retry";

@@ -162,11 +162,13 @@ function keysOf(folders: readonly Listing[], app: App): Keys | string {
   const retries = folders.flatMap((one) =>
     one.entries.filter(({ Key }) => Key === one.prefix + RETRY_KEY),
   );
+  const listIndex = Math.max(...folders.map(({ index }) => index));
+  const earlier = entries.map(({ ModifyIndex }) => Number(ModifyIndex)).filter((at) => at < listIndex);
   const marks = {
     revision: revisionOf(folders),
     attempt: revisionOfKeys([...entries, ...retries]),
-    writeIndex: entries.reduce((max, { ModifyIndex }) => Math.max(max, Number(ModifyIndex)), 0),
-    listIndex: Math.max(...folders.map(({ index }) => index)),
+    listIndex,
+    priorIndex: Math.max(0, ...earlier),
   };
 
   const pairs = used.map(({ name, value }) => [name, value] as const);

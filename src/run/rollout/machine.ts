@@ -83,7 +83,7 @@ export class RolloutMachine {
     const isRecent = trial?.hasPassed === true && isSame(running, target?.settings);
     return {
       version: this.#hasBeenHealthy ? running?.revision : undefined,
-      changeIndex: isRecent ? target?.changeIndex : undefined,
+      change: isRecent ? target?.change : undefined,
       trying: this.#trying,
       result: target?.result && { ...target.result, revision: target.revision },
       problem: this.#findProblem(),

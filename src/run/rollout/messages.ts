@@ -55,8 +55,8 @@ export interface Problem {
 export interface Published {
   /** The revision of the app's settings, once the instance has been healthy with any. */
   readonly version: string | undefined;
-  /** The index of the change that brought them, while they are on probation. */
-  readonly changeIndex: number | undefined;
+  /** The change that brought them, while they are on probation. */
+  readonly change: string | undefined;
   readonly trying: Claim | undefined;
   readonly result: Result | undefined;
   readonly problem: Problem | undefined;

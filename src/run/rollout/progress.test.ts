@@ -57,14 +57,20 @@ test("attempts survive a new revision that doesn't concern the app", () => {
   expect(lost).toMatchObject({ failureCount: 0, notBefore: 0 });
 });
 
-test("the change to undo is the last write or deletion that gave the app other settings", () => {
-  let progress = HEALTHY;
-  const indexAfter = (version: string, writeIndex: number, listIndex: number) => {
-    progress = withKeys(progress, { ...keys(`r${listIndex}`, version), writeIndex, listIndex });
-    return progress.target?.changeIndex;
-  };
-  expect([indexAfter("B", 5, 7), indexAfter("B", 5, 8), indexAfter("C", 5, 9)]).toEqual([5, 5, 9]);
-});
+test.each([
+  ["applied", 5, "9"],
+  ["applied", 8, "several"],
+  ["failed", 5, "several"],
+] as const)(
+  "after %s keys at index 7, and a write at %d, the change at 9 is named %s",
+  (outcome, priorIndex, change) => {
+    const { target } = withKeys(HEALTHY, { ...keys("r7", "A"), listIndex: 7 });
+    const before = { ...HEALTHY, target: { ...target!, result: { outcome, reason: "" } } };
+    const changed = withKeys(before, { ...keys("r9", "B"), listIndex: 9, priorIndex });
+    const rewritten = withKeys(changed, { ...keys("r10", "B"), listIndex: 10 });
+    expect([changed.target?.change, rewritten.target?.change]).toEqual([change, change]);
+  },
+);
 
 test("invalid keys are rejected without a trial", () => {
   const { target } = withKeys(HEALTHY, { revision: "r1", settings: undefined, note: "empty" });

@@ -7,7 +7,7 @@
  *                ▼            ▼
  *             previous     that peer's: previous or good
  */
-import type { Result, Settings } from "../../status/index.ts";
+import { SEVERAL_CHANGES, type Result, type Settings } from "../../status/index.ts";
 
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 480_000;
@@ -43,9 +43,9 @@ export type Keys = Readonly<{
   revision: string;
   /** Like `revision`, but without the keys that don't reach the app. Files of 3.0.0 lack it. */
   attempt?: string;
-  /** The index of the last write to a key that reaches the app, and of any change at all. */
-  writeIndex?: number;
+  /** The index of the last change under the prefixes, and of the last earlier write to a setting. */
   listIndex?: number;
+  priorIndex?: number;
   /** It is undefined if the keys are no valid settings. */
   settings: Settings | undefined;
   /** Why the keys are invalid, or else which of them don't reach the app. */
@@ -63,8 +63,8 @@ export interface Target extends Keys {
   readonly hasPeerFailed?: boolean;
   /** The revision in that report, which a peer that is down can't bring up to date. */
   readonly peerRevision?: string | undefined;
-  /** The index of the change that led to these settings, for `rollcall undo`. */
-  readonly changeIndex?: number | undefined;
+  /** The index of the one change from applied settings to these, or else `SEVERAL_CHANGES`. */
+  readonly change?: string | undefined;
   readonly result?: Omit<Result, "revision"> | undefined;
 }
 
@@ -78,16 +78,17 @@ export const areSameKeys = (a: Keys, b: Keys | undefined): boolean =>
 /** Takes note of keys. Failures and pauses survive only writes that don't concern the app. */
 export function withKeys(progress: Progress, keys: Keys): Progress {
   const { target: old, trial, running, previous, good } = progress;
-  const { revision, attempt, writeIndex = 0, listIndex, settings, note } = keys;
+  const { revision, attempt, listIndex, priorIndex = 0, settings, note } = keys;
   const isUnchanged = old !== undefined && isSame(settings, old.settings);
   const isKnown =
     isUnchanged &&
     (revision === old.revision || (attempt !== undefined && attempt === old.attempt));
   const attempts = isKnown ? old : { failureCount: 0, pauseMs: FIRST_PAUSE_MS, notBefore: 0 };
 
-  // Other settings without a newer key come from a deletion.
-  const index = writeIndex > (old?.listIndex ?? 0) ? writeIndex : listIndex;
-  let target: Target = { ...attempts, ...keys, changeIndex: isUnchanged ? old.changeIndex : index };
+  // An undo of the last of several changes would lead to settings that were never healthy.
+  const isSingle = old?.result?.outcome === "applied" && priorIndex <= (old.listIndex ?? 0);
+  const change = isSingle ? String(listIndex) : SEVERAL_CHANGES;
+  let target: Target = { ...attempts, ...keys, change: isUnchanged ? old.change : change };
   if (settings === undefined) target = { ...target, result: { outcome: "rejected", reason: note } };
   else if (target.result?.outcome === "applied") {
     target = { ...target, result: { outcome: "applied", reason: note } };

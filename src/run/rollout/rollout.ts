@@ -169,7 +169,7 @@ export class Rollout {
     return origin;
   }
 
-  #publish({ version, changeIndex, trying, result, problem }: Published): void {
+  #publish({ version, change, trying, result, problem }: Published): void {
     const { instance, file } = this.#parts;
     const ownName = instanceNameOf(this.#options.service.ID, instance.node);
     const text = problem && formatProblem(problem.kind, problem.culprit ?? ownName, problem.reason);
@@ -178,11 +178,10 @@ export class Rollout {
     if (problem?.culprit === undefined) this.#problemWarning.clear();
     else this.#problemWarning.raise(`keeping the current settings: ${text}`);
 
-    // Consul's servers have no ID, and no history to undo a change from.
-    const canUndo = changeIndex !== undefined && Boolean(file.state.origin?.clusterId);
     instance.publish({
       [RUN_META.version]: version,
-      [RUN_META.change]: canUndo ? String(changeIndex) : undefined,
+      // Consul's servers have no ID, and no history to undo a change from.
+      [RUN_META.change]: file.state.origin?.clusterId ? change : undefined,
       [RUN_META.trying]: trying && formatClaim(trying),
       [RUN_META.result]: result && formatResult(result),
       [RUN_META.problem]: instance.node === "" ? undefined : text,

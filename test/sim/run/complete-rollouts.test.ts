@@ -70,6 +70,23 @@ describe("after a complete rollout", () => {
     );
   });
 
+  test.each<[string, Readonly<Record<string, string>>, number]>([
+    ["two writes at once", { extra: "x" }, 0],
+    ["a write during its trial", { extra: "x" }, 1500],
+    ["a value that failed, and its correction", { mode: "crash" }, 15_000],
+  ])("status offers no single undo for a change that took %s", async (_, first, gapMs) => {
+    await using cluster = await startOrders(1);
+    for (const [name, value] of Object.entries(first)) await cluster.set(name, value);
+    await cluster.clock.run(gapMs);
+    await rollOut(cluster, "v2");
+
+    cluster.wrappers[0]!.interpret = () => "sick";
+    await cluster.clock.run(10_000);
+    const status = await statusOf(cluster);
+    expect(status).toContain("changed recently, possibly in several writes");
+    expect(status).not.toContain("To revert");
+  });
+
   test("restoring the servers from a backup stops no app", async () => {
     await using cluster = await startOrders(2);
     await rollOut(cluster, "v2");

@@ -3,6 +3,7 @@
  * after a restart what happened before. The file holds the settings, so only its owner can read it.
  */
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../errors/index.ts";
 import { parseSecretFile, SavedFile, waitAtMost, withChecksum } from "../platform/index.ts";
 import { formatPrefixes } from "../status/index.ts";
@@ -69,10 +70,9 @@ export class StateFile implements AsyncDisposable {
 
   /** Changes the state. Resolves once the file has it, or after a short wait for the disk. */
   update(change: Partial<SavedState>): Promise<void> {
-    const names = Object.keys(change) as (keyof SavedState)[];
-    if (names.every((name) => change[name] === this.state[name])) return this.#saving;
-
     const state = { ...this.state, ...change };
+    if (isDeepStrictEqual(state, this.state)) return this.#saving;
+
     const isMinor = essenceOf(state) === essenceOf(this.state);
     const stored = { format: FORMAT, prefixes: formatPrefixes(this.#options.prefixes), ...state };
     this.state = state;

@@ -163,12 +163,12 @@ function keysOf(folders: readonly Listing[], app: App): Keys | string {
     one.entries.filter(({ Key }) => Key === one.prefix + RETRY_KEY),
   );
   const listIndex = Math.max(...folders.map(({ index }) => index));
-  const earlier = entries.map(({ ModifyIndex }) => Number(ModifyIndex)).filter((at) => at < listIndex);
+  const earlier = entries.filter(({ ModifyIndex }) => ModifyIndex < listIndex);
   const marks = {
     revision: revisionOf(folders),
     attempt: revisionOfKeys([...entries, ...retries]),
     listIndex,
-    priorIndex: Math.max(0, ...earlier),
+    priorIndex: earlier.reduce((max, { ModifyIndex }) => Math.max(max, ModifyIndex), 0),
   };
 
   const pairs = used.map(({ name, value }) => [name, value] as const);

@@ -235,7 +235,7 @@ describe("a claim", () => {
     const culpritAfter = (ms: number) => {
       s.tick(ms);
       s.catalog([{ trying: { revision: "rB", nonce: String(ms) } }]);
-      return s.machine.published.problem?.culprit;
+      return s.machine.published.problem?.peer?.name;
     };
     expect([1000, 84_999, 1].map(culpritAfter)).toEqual([undefined, undefined, "peer"]);
   });
@@ -248,7 +248,7 @@ test("a peer that blocks a rollout stays a problem while it tries the settings i
   const culpritAfter = (ms: number, peer: Partial<Peer>) => {
     s.tick(ms);
     s.catalog([peer]);
-    return s.machine.published.problem?.culprit;
+    return s.machine.published.problem?.peer?.name;
   };
   expect([culpritAfter(1000, sick), culpritAfter(30_000, sick)]).toEqual([undefined, "peer"]);
   expect(culpritAfter(1000, { ...sick, trying: { revision: "rB", nonce: "x" } })).toBe("peer");
@@ -350,7 +350,7 @@ describe("a peer's result or claim", () => {
     waiting.keys("B");
     waiting.tick(1000);
     waiting.catalog([FAILED]);
-    const problem = { kind: "failed", culprit: "peer", reason: "why" };
+    const problem = { kind: "failed", peer: { ...PEER, ...FAILED }, reason: "why", patienceMs: 0 };
     expect(waiting.machine.published).toEqual({ ...ON_A, problem });
 
     const second = inTurn();

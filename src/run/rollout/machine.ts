@@ -15,11 +15,11 @@
  */
 import type { Claim, Settings } from "../../status/index.ts";
 import type { Timings } from "../run-options.ts";
-import type { AppStatus, Effect, Input, Problem, Published, RunningApp } from "./messages.ts";
+import type { AppStatus, Effect, Input, Published, RunningApp } from "./messages.ts";
 import * as transitions from "./progress.ts";
 import { isSame, type Keys, type Progress, type Target } from "./progress.ts";
 import * as rules from "./rules.ts";
-import { CLAIM_MS, TurnQueue, turnMsOf } from "./turn-queue.ts";
+import { TurnQueue } from "./turn-queue.ts";
 
 /** How long an app that isn't running waits for the keys and the catalog. */
 const START_WAIT_MS = 2000;
@@ -30,10 +30,6 @@ const CLAIM_READ_INTERVAL_MS = 250;
 const LOOKOUT_INTERVAL_MS = 5000;
 const UNCONFIRMED = "Warning: using the saved settings, which may be outdated, instead of the keys";
 
-type Phase =
-  | Readonly<{ name: "starting" | "watching" | "trial" | "ended" }>
-  | Readonly<{ name: "claiming"; until: number }>;
-
 /** A target with valid settings. */
 type Update = Target & Readonly<{ settings: Settings }>;
 
@@ -42,11 +38,11 @@ export class RolloutMachine {
   readonly #timings: Timings;
   readonly #random: () => number;
   readonly #queue: TurnQueue;
-  readonly #isNew: boolean;
   /** Whether the last wrapper ended abruptly during probation, and no read has judged that yet. */
   #hasDied: boolean;
   #hasBeenHealthy: boolean;
-  #phase: Phase = { name: "starting" };
+  #phase: "starting" | "watching" | "claiming" | "trial" = "starting";
+  #claimUntil = 0;
   #trying: Claim | undefined;
   /** Whether `#trying` outlasts the trial, because the instance may have died in one before. */
   #keepsClaim = false;
@@ -66,9 +62,8 @@ export class RolloutMachine {
     this.progress = transitions.withPlausibleTimes(saved, now);
     this.#timings = timings;
     this.#random = random;
-    this.#queue = new TurnQueue(timings, random);
-    this.#isNew = saved.good === undefined;
-    this.#hasBeenHealthy = !this.#isNew;
+    this.#queue = new TurnQueue(random);
+    this.#hasBeenHealthy = saved.good !== undefined;
     this.#now = now;
     this.#idleSince = now;
 
@@ -91,7 +86,7 @@ export class RolloutMachine {
   }
 
   get hasLaunched(): boolean {
-    return this.#phase.name !== "starting";
+    return this.#phase !== "starting";
   }
 
   /** Whether a failure of the app now would be evidence against new settings. */
@@ -110,20 +105,21 @@ export class RolloutMachine {
     const read = input.kind === "catalog" ? input : undefined;
     if (input.kind === "keys") this.#onKeys(input.keys, app);
     if (input.kind === "unreadable-keys") this.#unreadableReason = input.reason;
-    if (input.kind === "left-behind") this.#keepsClaim = this.#isNew;
+    if (input.kind === "left-behind") this.#keepsClaim = this.progress.good === undefined;
     if (read !== undefined) {
       this.#isReading = false;
-      this.#queue.noteRead(read.view, now);
+      if (read.view !== undefined) this.#queue.notePeers(read.view, now);
+      this.#queue.spreadNextRead(now);
     }
 
     this.#trackFailure(app);
-    const phase = this.#phase;
-    if (phase.name === "starting") this.#start(read);
+    if (this.#phase === "starting") this.#start(read);
     else if (app.state !== "absent") {
-      if (phase.name === "watching") this.#watch(app, read);
-      if (phase.name === "claiming") this.#confirmClaim(app, read, phase.until);
-      if (phase.name === "trial") this.#judgeTrial(app);
+      if (this.#phase === "watching") this.#watch(app, read);
+      else if (this.#phase === "claiming") this.#confirmClaim(app, read);
+      else this.#judgeTrial(app);
     }
+    if (this.#dueUpdate === undefined) this.#queue.noteObstacle(undefined, now);
     return this.#effects.splice(0);
   }
 
@@ -135,18 +131,18 @@ export class RolloutMachine {
 
   #onKeys(keys: Keys, app: AppStatus): void {
     const isFirst = this.#keysAt === undefined;
+    const old = this.progress.target;
     this.#unreadableReason = undefined;
-    if (!isFirst && transitions.areSameKeys(keys, this.progress.target)) return;
+    if (!isFirst && keys.revision === old?.revision && isSame(keys.settings, old.settings)) return;
 
     this.progress = transitions.withKeys(this.progress, keys);
     this.#keysAt = this.#now;
-    this.#queue.noteObstacle(undefined, this.#now);
     if (isPassing(app)) this.#queue.spreadNextRead(this.#now);
     else this.#queue.readAt = 0;
 
-    if (this.#phase.name === "claiming") this.#withdraw();
-    else if (this.#phase.name === "watching" && !isFirst) this.#dropClaim();
-    else if (this.#phase.name === "trial" && isSame(keys.settings, this.progress.running)) {
+    if (this.#phase === "claiming") this.#withdraw();
+    else if (this.#phase === "watching" && !isFirst) this.#dropClaim();
+    else if (this.#phase === "trial" && isSame(keys.settings, this.progress.running)) {
       this.#claim();
     }
   }
@@ -191,7 +187,7 @@ export class RolloutMachine {
       if (this.#tryAtOnce(update, read) || (read === undefined && !this.#hasWaited)) return;
     }
     if (trial === undefined) this.progress = transitions.passTrial(this.progress);
-    this.#phase = { name: "watching" };
+    this.#phase = "watching";
     if (this.#keysAt === undefined) this.#effects.push({ kind: "log", line: UNCONFIRMED });
     this.#launch(running);
   }
@@ -200,7 +196,7 @@ export class RolloutMachine {
   #judgeTrial(app: PresentApp): void {
     if (isPassing(app) && app.passingMs >= this.#timings.settleMs) {
       this.progress = transitions.passTrial(this.progress);
-      this.#phase = { name: "watching" };
+      this.#phase = "watching";
       if (!this.#keepsClaim) this.#trying = undefined;
       this.#publishApplied();
       return;
@@ -214,7 +210,7 @@ export class RolloutMachine {
     // With nothing to return to, the trial goes on until there are other settings to try.
     const update = this.#dueUpdate;
     if (update !== undefined) this.#beginTrial(update.settings, false);
-    else if (app.state === "ended") this.#exit();
+    else if (app.state === "ended") this.#effects.push({ kind: "exit" });
   }
 
   #watch(app: PresentApp, read: CatalogRead): void {
@@ -233,8 +229,8 @@ export class RolloutMachine {
     if (app.state === "ended") {
       this.#idleSince ??= this.#now;
       if (update !== undefined && this.#tryAtOnce(update, read)) return;
-      if (read !== undefined || this.#hasWaited || (!isSuspect && !update)) this.#exit();
-      else this.#read();
+      if (read === undefined && !this.#hasWaited && (isSuspect || update)) this.#read();
+      else this.#effects.push({ kind: "exit" });
     } else if (isFailing && update !== undefined) {
       this.#queue.noteObstacle(undefined, this.#now);
       if (read !== undefined || this.#now >= this.#queue.readAt) this.#tryAtOnce(update, read);
@@ -274,12 +270,13 @@ export class RolloutMachine {
     if (this.#findObstacle(update, read.view) !== undefined) return;
 
     this.#claim();
-    this.#phase = { name: "claiming", until: this.#now + CLAIM_MS };
+    this.#phase = "claiming";
+    this.#claimUntil = this.#now + rules.CLAIM_MS;
     this.#queue.readAt = this.#now + CLAIM_READ_INTERVAL_MS;
   }
 
   /** The turn begins with a read that shows this instance's own claim, and still no obstacle. */
-  #confirmClaim(app: PresentApp, read: CatalogRead, until: number): void {
+  #confirmClaim(app: PresentApp, read: CatalogRead): void {
     const update = this.#dueUpdate;
     if (update === undefined || !isPassing(app)) return this.#withdraw();
 
@@ -288,16 +285,16 @@ export class RolloutMachine {
       return this.#beginTrial(update.settings, true);
     }
 
-    if (this.#now >= until) return this.#withdraw();
+    if (this.#now >= this.#claimUntil) return this.#withdraw();
     if (read !== undefined) this.#queue.readAt = this.#now + CLAIM_READ_INTERVAL_MS;
     this.#readIfDue();
   }
 
   #findObstacle(update: Update, view: rules.CatalogView) {
-    const recentMs = Math.max(rules.OTHER_CLAIMS_MS, turnMsOf(this.#timings));
     const obstacle = rules.findObstacle(view, {
+      ...this.#timings,
       ...update,
-      areKeysRecent: this.#now - (this.#keysAt ?? this.#now) < recentMs,
+      keysAgeMs: this.#now - (this.#keysAt ?? this.#now),
       isAlone: this.#queue.isAlone(this.#now),
     });
     this.#queue.noteObstacle(obstacle, this.#now);
@@ -312,15 +309,14 @@ export class RolloutMachine {
 
   #beginTrial(settings: Settings, isTurn: boolean): void {
     this.progress = transitions.beginTrial(this.progress, settings, isTurn);
-    this.#phase = { name: "trial" };
-    this.#queue.noteObstacle(undefined, this.#now);
+    this.#phase = "trial";
     if (!isTurn) this.#claim();
     this.#launch(settings);
   }
 
   #goBack(reason: string, earlier?: Settings): void {
     this.#recordFailure(reason, earlier);
-    this.#phase = { name: "watching" };
+    this.#phase = "watching";
     this.#dropClaim();
     this.#launch(this.progress.running as Settings);
   }
@@ -339,20 +335,17 @@ export class RolloutMachine {
   #publishApplied(): void {
     const { target, running } = this.progress;
     if (target?.settings === undefined || !isSame(target.settings, running)) return;
-    if (target.result?.outcome === "applied") return;
+    if (target.result?.outcome === "applied" && target.result.reason === target.note) return;
 
     const result = { outcome: "applied", reason: target.note } as const;
     this.progress = { ...this.progress, target: { ...target, result } };
-    this.#queue.noteObstacle(undefined, this.#now);
   }
 
-  #findProblem(): Problem | undefined {
-    const result = this.progress.target?.result;
-    if (this.#unreadableReason !== undefined) {
-      return { kind: "blocked", culprit: undefined, reason: this.#unreadableReason };
-    }
+  #findProblem(): rules.Problem | undefined {
+    const [result, reason] = [this.progress.target?.result, this.#unreadableReason];
+    if (reason !== undefined) return { kind: "blocked", reason };
     if (result === undefined || result.outcome === "applied") return this.#queue.problem;
-    return { kind: result.outcome, culprit: undefined, reason: result.reason };
+    return { kind: result.outcome, reason: result.reason };
   }
 
   /** The settings to switch to, unless the keys are still changing or a pause isn't over. */
@@ -386,18 +379,13 @@ export class RolloutMachine {
 
   #withdraw(): void {
     this.#dropClaim();
-    this.#phase = { name: "watching" };
+    this.#phase = "watching";
     this.#queue.spreadNextRead(this.#now);
   }
 
   #launch(settings: Settings): void {
     this.#idleSince = undefined;
     this.#effects.push({ kind: "launch", settings });
-  }
-
-  #exit(): void {
-    this.#phase = { name: "ended" };
-    this.#effects.push({ kind: "exit" });
   }
 
   #readIfDue(): void {

@@ -1,7 +1,7 @@
 /** The inputs and effects of the rollout's state machine. */
-import type { Claim, ProblemKind, Result, Settings } from "../../status/index.ts";
+import type { Settings } from "../../status/index.ts";
 import type { Keys } from "./progress.ts";
-import type { CatalogView } from "./rules.ts";
+import type { CatalogView, Problem, Report } from "./rules.ts";
 
 /** The app at one moment. It is `absent` before its first start, and while it is being replaced. */
 export type AppStatus =
@@ -44,20 +44,6 @@ export type Effect =
   | Readonly<{ kind: "exit" }>
   | Readonly<{ kind: "log"; line: string }>;
 
-export interface Problem {
-  readonly kind: ProblemKind;
-  /** The name of the instance at fault, or undefined for this one. */
-  readonly culprit: string | undefined;
-  readonly reason: string;
-}
-
-/** What the instance tells its peers and the operator. */
-export interface Published {
-  /** The revision of the app's settings, once the instance has been healthy with any. */
-  readonly version: string | undefined;
-  /** The change that brought them, while they are on probation. */
-  readonly change: string | undefined;
-  readonly trying: Claim | undefined;
-  readonly result: Result | undefined;
-  readonly problem: Problem | undefined;
-}
+/** What the instance tells its peers and the operator. `RUN_META` explains the fields. */
+export type Published = Report &
+  Readonly<{ change: string | undefined; problem: Problem | undefined }>;

@@ -43,7 +43,7 @@ export type Keys = Readonly<{
   revision: string;
   /** Like `revision`, but without the keys that don't reach the app. Files of 3.0.0 lack it. */
   attempt?: string;
-  /** The index of the last change under the prefixes, and of the last earlier write to a setting. */
+  /** The index of the last change to any key, and of the last earlier write to a setting. */
   listIndex?: number;
   priorIndex?: number;
   /** It is undefined if the keys are no valid settings. */
@@ -71,14 +71,11 @@ export interface Target extends Keys {
 export const isSame = (a: Settings | undefined, b: Settings | undefined): boolean =>
   a?.version === b?.version;
 
-/** A cluster that is rebuilt can give other values the same indexes, and so the same revision. */
-export const areSameKeys = (a: Keys, b: Keys | undefined): boolean =>
-  a.revision === b?.revision && isSame(a.settings, b.settings);
-
 /** Takes note of keys. Failures and pauses survive only writes that don't concern the app. */
 export function withKeys(progress: Progress, keys: Keys): Progress {
   const { target: old, trial, running, previous, good } = progress;
   const { revision, attempt, listIndex, priorIndex = 0, settings, note } = keys;
+  // A cluster that is rebuilt can give other values the same indexes, and so the same revision.
   const isUnchanged = old !== undefined && isSame(settings, old.settings);
   const isKnown =
     isUnchanged &&
@@ -90,9 +87,6 @@ export function withKeys(progress: Progress, keys: Keys): Progress {
   const change = isSingle ? String(listIndex) : SEVERAL_CHANGES;
   let target: Target = { ...attempts, ...keys, change: isUnchanged ? old.change : change };
   if (settings === undefined) target = { ...target, result: { outcome: "rejected", reason: note } };
-  else if (target.result?.outcome === "applied") {
-    target = { ...target, result: { outcome: "applied", reason: note } };
-  }
 
   // Values that are written again get a new revision, by which all instances must name them.
   const renamed = (one: Settings | undefined) => (isSame(one, settings) ? settings : one);

@@ -1,5 +1,4 @@
 /** Drives the rollout's state machine: feeds it the keys, the catalog and the app, and obeys it. */
-import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../errors/index.ts";
 import { alignedDelayMs, pause, SerialQueue } from "../../platform/index.ts";
 import { formatClaim, formatProblem, formatResult, RUN_META } from "../../status/index.ts";
@@ -118,7 +117,7 @@ export class Rollout {
     const isKept = isForeign && progress.target?.result?.outcome !== "applied";
     const origin = this.#isSetAside || (present && !isKept) ? present : saved;
     this.#isSetAside = false;
-    return file.update({ progress, origin: isDeepStrictEqual(origin, saved) ? saved : origin });
+    return file.update({ progress, origin });
   }
 
   #onKeys(given: Input): void {
@@ -171,11 +170,11 @@ export class Rollout {
 
   #publish({ version, change, trying, result, problem }: Published): void {
     const { instance, file } = this.#parts;
-    const ownName = instanceNameOf(this.#options.service.ID, instance.node);
-    const text = problem && formatProblem(problem.kind, problem.culprit ?? ownName, problem.reason);
+    const culprit = problem?.peer?.name ?? instanceNameOf(this.#options.service.ID, instance.node);
+    const text = problem && formatProblem(problem.kind, culprit, problem.reason);
 
     // The instance's own problems are logged where they arise.
-    if (problem?.culprit === undefined) this.#problemWarning.clear();
+    if (problem?.peer === undefined) this.#problemWarning.clear();
     else this.#problemWarning.raise(`keeping the current settings: ${text}`);
 
     instance.publish({
@@ -198,11 +197,8 @@ export class Rollout {
 
   async #readCatalog(): Promise<void> {
     const { api, instance } = this.#parts;
-    const { service, signal } = this.#options;
-    const own = { service: service.Name, id: service.ID, node: instance.node };
-
     // The reads of the keys and the checks fail for the same reasons, and report them.
-    const view = await readCatalog(api, own, signal).catch(() => undefined);
+    const view = await readCatalog(api, instance.node, this.#options).catch(() => undefined);
     this.step({ kind: "catalog", view });
   }
 }

@@ -20,7 +20,20 @@ function peerOf(description: string): Peer {
 }
 
 const viewOf = (peers: readonly string[]) => ({ own: peerOf("own"), peers: peers.map(peerOf) });
-const CANDIDATE = { revision: "r2", failureCount: 0, areKeysRecent: false, isAlone: false };
+const TIMINGS = { drainMs: 5000, settleMs: 10_000, timeoutMs: 30_000, stopTimeoutMs: 30_000 };
+const CANDIDATE = {
+  ...TIMINGS,
+  revision: "r2",
+  failureCount: 0,
+  keysAgeMs: 120_000,
+  isAlone: false,
+};
+const PATIENCE = new Map([
+  [0, "none"],
+  [30_000, "start"],
+  [85_000, "turn"],
+  [Infinity, "forever"],
+]);
 
 test.each<[readonly string[], Partial<Candidate>, string]>([
   [["ok"], {}, ""],
@@ -31,7 +44,7 @@ test.each<[readonly string[], Partial<Candidate>, string]>([
   [["ok", "rejected"], { failureCount: 1 }, "rejected, rejected, none"],
   [["ok", "trying"], {}, "blocked, trying, turn"],
   [["ok", "trying dead"], {}, "blocked, trying dead, start"],
-  [["ok", "old trying dead"], { areKeysRecent: true }, "blocked, old trying dead, forever"],
+  [["ok", "old trying dead"], { keysAgeMs: 119_999 }, "blocked, old trying dead, forever"],
   [["ok", "old trying dead"], {}, ""],
   [["ok", "applied sick"], {}, "blocked, applied sick, start"],
   [["ok", "applied maintenance"], {}, ""],
@@ -42,7 +55,9 @@ test.each<[readonly string[], Partial<Candidate>, string]>([
   [[], { isAlone: true }, ""],
 ])("with the peers %j and %j, the obstacle to a turn is '%s'", (peers, candidate, expected) => {
   const obstacle = findObstacle(viewOf(peers), { ...CANDIDATE, ...candidate });
-  const parts = obstacle ? [obstacle.kind, obstacle.peer?.name ?? "itself", obstacle.patience] : [];
+  const parts = obstacle
+    ? [obstacle.kind, obstacle.peer?.name ?? "itself", PATIENCE.get(obstacle.patienceMs)]
+    : [];
   expect(parts.join(", ")).toBe(expected);
 });
 

@@ -6,15 +6,18 @@
  * and then needs a consistent read that shows its own claim and no other. Of two instances that
  * claim together, at least one sees the other.
  */
-import type { Claim, ProblemKind, Result, Settings } from "../../status/index.ts";
+import type { ProblemKind, RunMetadata, Settings } from "../../status/index.ts";
+import type { Timings } from "../run-options.ts";
 import type { Target } from "./progress.ts";
 
 /** How long settings stay on probation after the app's start. */
 export const PROBATION_MS = 600_000;
 /** How long an app that has been healthy must fail to end its trial. One probe proves nothing. */
 export const RELAPSE_MS = 3000;
+/** How long an instance waits for its claim to appear in the catalog. */
+export const CLAIM_MS = 10_000;
 /** How long a claim for another revision counts after the keys have changed, at least. */
-export const OTHER_CLAIMS_MS = 120_000;
+const OTHER_CLAIMS_MS = 120_000;
 /** How long an instance that has seen a peer must be alone before it restarts without one. */
 export const ALONE_MS = 120_000;
 /** How long a failing instance stays away from a revision that only its peers have failed. */
@@ -23,8 +26,11 @@ const DEFERRAL_MS = 480_000;
 /** Names saved settings from 3.0.0 that no keys have matched since. */
 export const UNKNOWN_REVISION = "unknown";
 
+/** What an instance tells its peers. */
+export type Report = Pick<RunMetadata, "version" | "trying" | "result">;
+
 /** An instance of the service, as the catalog shows it. */
-export interface Peer {
+export interface Peer extends Report {
   /** A text such as "orders-8080 on web-1". */
   readonly name: string;
   /** Whether its node is alive and no check is critical, apart from maintenance. */
@@ -32,12 +38,8 @@ export interface Peer {
   /** Whether lookups return it. */
   readonly isServing: boolean;
   readonly isNodeFailed: boolean;
-  /** The name of the settings that it runs. */
-  readonly version: string | undefined;
   /** Whether it has never been healthy, as when someone tries `run` with a wrong command. */
   readonly isNewcomer: boolean;
-  readonly trying: Claim | undefined;
-  readonly result: Result | undefined;
 }
 
 /**
@@ -46,26 +48,24 @@ export interface Peer {
  */
 export type CatalogView = Readonly<{ own: Peer | undefined; peers: readonly Peer[] }>;
 
-/** Why a healthy instance may not take its turn now. */
-export interface Obstacle {
+/** Why a rollout doesn't proceed. */
+export interface Problem {
   readonly kind: ProblemKind;
   /** The instance at fault, or undefined for this one. */
-  readonly peer: Peer | undefined;
+  readonly peer?: Peer | undefined;
   /** What has happened, and what an operator can do if it lasts. */
   readonly reason: string;
-  /**
-   * How long the obstacle can last before it is a problem: as long as a `turn`, as long as a
-   * `start`, not at all (`none`), or `forever` because it ends by itself.
-   */
-  readonly patience: "none" | "start" | "turn" | "forever";
 }
+
+/** What keeps a healthy instance from its turn. It is reported once it has lasted `patienceMs`. */
+export type Obstacle = Problem & Readonly<{ patienceMs: number }>;
 
 type Attempts = Pick<Target, "revision" | "peerRevision" | "failureCount">;
 
 /** What a healthy instance knows about itself when it asks for a turn. */
-export interface Candidate extends Attempts {
-  /** Whether a turn for an earlier revision could still be running. */
-  readonly areKeysRecent: boolean;
+export interface Candidate extends Attempts, Timings {
+  /** How long ago the keys have changed. */
+  readonly keysAgeMs: number;
   /** Whether the instance has never seen a peer, or none for `ALONE_MS`. */
   readonly isAlone: boolean;
 }
@@ -81,13 +81,10 @@ const outcomeOf = ({ result }: Peer, { revision, peerRevision }: Attempts) =>
 /** Returns the first of the four conditions for a turn that doesn't hold. */
 export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle | undefined {
   const { peers } = view;
-  const { revision } = candidate;
-  const blockedBy = (peer: Peer | undefined, reason: string): Obstacle => ({
-    kind: "blocked",
-    peer,
-    reason,
-    patience: "start",
-  });
+  const { revision, keysAgeMs, drainMs, stopTimeoutMs, timeoutMs, settleMs } = candidate;
+  const turnMs = CLAIM_MS + drainMs + stopTimeoutMs + timeoutMs + settleMs;
+  const blockedBy = (peer: Peer | undefined, reason: string, patienceMs = timeoutMs) =>
+    ({ kind: "blocked", peer, reason, patienceMs }) as const;
 
   if (view.own === undefined) {
     const reason =
@@ -101,20 +98,21 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
     if (peer?.result === undefined) continue;
 
     const { reason } = peer.result;
-    if (peer.result.revision === revision) return { kind, peer, reason, patience: "none" };
-    return { ...blockedBy(peer, `the settings failed there. ${RETRY_ADVICE}`), patience: "none" };
+    if (peer.result.revision === revision) return { kind, peer, reason, patienceMs: 0 };
+    return blockedBy(peer, `the settings failed there. ${RETRY_ADVICE}`, 0);
   }
 
   // 2. No peer is trying. A claim that a dead instance has left ends with its revision.
+  const areKeysRecent = keysAgeMs < Math.max(OTHER_CLAIMS_MS, turnMs);
   const rival = peers.find(
-    ({ trying }) => trying && (trying.revision === revision || candidate.areKeysRecent),
+    ({ trying }) => trying && (trying.revision === revision || areKeysRecent),
   );
   if (rival?.isNodeFailed && rival.trying?.revision === revision) {
     return blockedBy(rival, `its node failed during its turn. ${RETRY_ADVICE}`);
   }
   if (rival !== undefined) {
-    const patience = rival.trying?.revision === revision ? "turn" : "forever";
-    return { ...blockedBy(rival, `its trial hasn't ended. ${RETRY_ADVICE}`), patience };
+    const patienceMs = rival.trying?.revision === revision ? turnMs : Infinity;
+    return blockedBy(rival, `its trial hasn't ended. ${RETRY_ADVICE}`, patienceMs);
   }
 
   // 3. Every peer that has applied this revision is healthy.
@@ -130,7 +128,7 @@ export function findObstacle(view: CatalogView, candidate: Candidate): Obstacle 
   const known = peers.find(({ isNewcomer }) => !isNewcomer);
   if (known === undefined) {
     if (candidate.isAlone) return undefined;
-    return { ...blockedBy(undefined, "its last peer has just left"), patience: "forever" };
+    return blockedBy(undefined, "its last peer has just left", Infinity);
   }
   if (peers.some(({ isServing, trying }) => isServing && trying === undefined)) return undefined;
   const advice = "Repair or remove it";

@@ -6306,7 +6306,7 @@ export interface ServiceState {
   readonly Unchecked?: number;
   /** Why a settings rollout has failed, is rejected or is blocked, from the `run-problem` metadata of an instance whose wrapper and agent are running. */
   readonly RolloutProblem?: string;
-  /** The index of a recent change to the settings of a failing instance, from its `run-change` metadata. */
+  /** The index of a recent change to the settings of a failing instance, or `several`, from its `run-change` metadata. */
   readonly RecentChange?: string;
   /** Why an instance can't save its state file, from its `run-unsaved` metadata. */
   readonly Unsaved?: string;

@@ -84,7 +84,7 @@ const ServiceState = struct("ServiceState", {
     omitEmpty(
       text({
         description:
-          "The index of a recent change to the settings of a failing instance, from its `run-change` metadata.",
+          "The index of a recent change to the settings of a failing instance, or `several`, from its `run-change` metadata.",
       }),
     ),
   ),

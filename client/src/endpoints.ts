@@ -1788,7 +1788,7 @@ export interface ACLAuthorizationRequest {
   readonly Resource?: string;
   /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
   readonly Segment?: string;
-  /** The access level to test: `read`, `list` or `write`. */
+  /** The access level to test: `read`, `list`, `write` or, for keys, `write-prefix`. */
   readonly Access?: string;
 }
 
@@ -1797,7 +1797,7 @@ export interface ACLAuthorizationResponse {
   readonly Resource: string;
   /** The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names. */
   readonly Segment?: string;
-  /** The access level to test: `read`, `list` or `write`. */
+  /** The access level to test: `read`, `list`, `write` or, for keys, `write-prefix`. */
   readonly Access: string;
   /** True if the request's token has this access. */
   readonly Allow: boolean;
@@ -4681,7 +4681,7 @@ export interface JWTProviderConfigEntry {
 }
 
 export interface KVTxnOp {
-  /** The operation to perform. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read keys. `delete`, `delete-cas` and `delete-tree` remove them. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds. */
+  /** The operation to perform. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read keys. `delete`, `delete-cas` and `delete-tree` remove them. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds. So does `check-not-expiring`, which works only in read-only transactions. */
   readonly Verb?: string;
   /** The name of the key, such as `app/config/port`. Slashes are ordinary characters that clients use to group keys. For `get-tree` and `delete-tree`, it is a prefix. */
   readonly Key?: string;

@@ -130,7 +130,14 @@ export class PlanError extends Error {
    * The obstacle. With `exists`, the option `force` replaces the key. With `restored`, the option
    * `version` selects the value.
    */
-  readonly reason: "exists" | "invalid" | "locked" | "missing" | "permission" | "restored";
+  readonly reason:
+    | "exists"
+    | "invalid"
+    | "locked"
+    | "missing"
+    | "permission"
+    | "restored"
+    | "unsupported";
 
   constructor(reason: PlanError["reason"], message: string) {
     super(message);

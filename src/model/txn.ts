@@ -124,7 +124,7 @@ const SCOPE = {
 const KvTxnOp = struct("KVTxnOp", {
   Verb: text({
     description:
-      "The operation to perform. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read keys. `delete`, `delete-cas` and `delete-tree` remove them. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds.",
+      "The operation to perform. `set`, `cas`, `lock` and `unlock` write the key. `get`, `get-or-empty` and `get-tree` read keys. `delete`, `delete-cas` and `delete-tree` remove them. `check-index`, `check-session` and `check-not-exists` fail the transaction unless their condition holds. So does `check-not-expiring`, which works only in read-only transactions.",
   }),
   Key: text({
     description: `${COMMON_MEANINGS.Key} For \`get-tree\` and \`delete-tree\`, it is a prefix.`,

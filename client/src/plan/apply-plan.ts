@@ -1,6 +1,7 @@
 /** Makes the writes of a plan, and accounts for each of its steps. */
 import { ApiError, NoAnswerError } from "../errors.ts";
 import type { Transport } from "../transport.ts";
+import { requireNoHiddenExpiry } from "./hidden-expiry.ts";
 import { leaveOut, type Plan, type PlanResult, type UndoPlan, type Write } from "./plan.ts";
 import { followLaterChanges } from "./read-history.ts";
 import { readKeys } from "./read-keys.ts";
@@ -95,6 +96,7 @@ async function renewMoves(
   const names = changed.map(({ name }) => name);
   const originals = await readKeys(transport, names, call);
   if ([...originals.values()].some(({ Session }) => Session)) return undefined;
+  await requireNoHiddenExpiry(transport, names, call);
 
   return steps.flatMap((step) => {
     if (!names.includes(step.movedKey ?? "")) return [step];

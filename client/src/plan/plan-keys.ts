@@ -1,6 +1,7 @@
 /** The plans that write keys without the history: copy, move, write, and their reversal. */
 import { PlanError } from "../errors.ts";
 import type { Transport } from "../transport.ts";
+import { requireNoHiddenExpiry } from "./hidden-expiry.ts";
 import {
   isPending,
   leaveOut,
@@ -10,7 +11,7 @@ import {
   type PlanStep,
   type Write,
 } from "./plan.ts";
-import { hidesExpiry, readKeys, readTree, requireWritable } from "./read-keys.ts";
+import { readKeys, readTree, requireWritable } from "./read-keys.ts";
 import {
   describeExpired,
   hasExpired,
@@ -63,11 +64,9 @@ export async function planTransfer(
     const more = others.length > 0 ? `, and so do ${others.length} more` : "";
     throw new PlanError("exists", `${taken.name} already exists${more}`);
   }
-  const plan = await checkedPlanOf(transport, steps, call);
-  if (!(await hidesExpiry(transport, call))) return plan;
-  const warning =
-    "The agent may be too old to report expiry times, so the new keys may not expire.";
-  return { ...plan, warnings: [...plan.warnings, warning] };
+  const names = originals.map(({ Key }) => Key);
+  await requireNoHiddenExpiry(transport, names, call);
+  return await checkedPlanOf(transport, steps, call);
 }
 
 export async function planWrite(

@@ -49,7 +49,7 @@ export async function planUndo(
   index: number,
   options: UndoOptions,
 ): Promise<UndoPlan> {
-  return await planRequest(transport, await compareRequest(transport, index, options), options);
+  return await planRequests(transport, [await compareRequest(transport, index, options)], options);
 }
 
 /** @throws {UndoError} if the history lacks the request, or no undo supports it */
@@ -88,20 +88,27 @@ export async function compareRequest(
   const lacksKeys =
     [...omitted, ...withheld].some(isDeletion) ||
     keySteps.some((step, at) => keyRows[at]?.Action === "deleted" && isPending(step));
-  const pending = [...keySteps, ...otherSteps].filter(isPending);
+  const pending = [...keySteps, ...otherSteps]
+    .filter(isPending)
+    .map((step) => ({ ...step, request: index }));
   return { index, pending, leftOut, warnings, lacksKeys };
 }
 
 const expiryOf = (previous: StateChange["Previous"]) => ({ ExpiresAt: previous?.ExpiresAt });
 
-/** @throws {UndoError} for a later change, or a gap that may hide one */
-export async function planRequest(
+/**
+ * @param compared with the latest first
+ * @throws {UndoError} for a later change, or a gap that may hide one
+ */
+export async function planRequests(
   transport: Transport,
-  { index, pending, leftOut, warnings: notes }: ComparedRequest,
+  compared: readonly [ComparedRequest, ...ComparedRequest[]],
   { prefix: _prefix, skipChanged = false, ignoreGaps = false, ...call }: UndoOptions,
 ): Promise<UndoPlan> {
+  const requests = compared.map(({ index }) => index).toReversed();
+  const pending = compared.flatMap((request) => request.pending);
   const unblocked = pending.filter(({ obstacle }) => !obstacle);
-  const readLater = laterChangesReader(transport, unblocked, { index, call, ignoreGaps });
+  const readLater = laterChangesReader(transport, unblocked, { requests, call, ignoreGaps });
   const { changed, gap, aclRows } = await readLater();
   const isOpen = (one: UndoWrite): boolean => !one.obstacle && !changed.has(one);
   const [steps, skipped] = [pending.filter(isOpen), pending.filter((one) => !isOpen(one))];
@@ -125,7 +132,7 @@ export async function planRequest(
       ? []
       : [`The undo may restore records that were deleted again on purpose, because ${gap}.`]),
     ...plan.warnings,
-    ...notes,
+    ...new Set(compared.flatMap((request) => request.warnings)),
     ...aclSteps.flatMap((step) => [
       ...(step.current === undefined ? describeLostLinks(step, aclRows, textOf) : []),
       ...(step.deletedPolicies ?? []).map(
@@ -135,7 +142,16 @@ export async function planRequest(
     ]),
   ];
   const names = skipped.map(({ name }) => name);
-  return { ...plan, index, ignoreGaps, leftOut, warnings, skipped: names };
+  const leftOut = compared.flatMap((request) => request.leftOut);
+  return {
+    ...plan,
+    index: compared[0].index,
+    requests,
+    ignoreGaps,
+    leftOut,
+    warnings,
+    skipped: names,
+  };
 }
 
 type Omitted = NonNullable<HistoryPage["Omitted"]>[number];

@@ -98,6 +98,8 @@ export interface Plan {
 export interface UndoPlan extends Plan {
   /** The Raft index of the request to revert. */
   readonly index: number;
+  /** The indexes of all requests to revert, in ascending order. The last one is `index`. */
+  readonly requests: readonly number[];
   /** Whether the plan was made although the history may lack changes. */
   readonly ignoreGaps: boolean;
 }
@@ -121,6 +123,8 @@ export interface PlanResult {
 export interface Write extends PlanStep {
   /** Of the current record; 0 if there is none. */
   readonly modifyIndex: number;
+  /** The index of the request that the step reverts. */
+  readonly request?: number;
   /**
    * Makes the step of a record other than a key.
    *

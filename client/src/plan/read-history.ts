@@ -37,9 +37,9 @@ export function describeGap(
 export function laterChangesReader(
   transport: Transport,
   steps: readonly Write[],
-  { index, call, ignoreGaps }: Pick<UndoPlan, "index" | "call" | "ignoreGaps">,
+  { requests, call, ignoreGaps }: Pick<UndoPlan, "requests" | "call" | "ignoreGaps">,
 ) {
-  const unproven = steps.filter(({ modifyIndex }) => modifyIndex !== index);
+  const unproven = steps.filter(({ modifyIndex, request }) => modifyIndex !== request);
   const byId = new Map(unproven.map((step) => [idOf(step), step]));
   const kinds = [...new Set(unproven.map(({ kind }) => kind))];
   let prefix = unproven[0]?.name ?? "";
@@ -49,7 +49,7 @@ export function laterChangesReader(
   }
   // Only the history shows whether a gateway or a route, which exists, has a later value.
   const isGapHarmless = ignoreGaps && unproven.every(({ current }) => current === undefined);
-  let after = index;
+  let [after = 0] = requests;
 
   return async () => {
     const [changed, aclRows] = [new Set<Write>(), [] as StateChange[]];
@@ -60,7 +60,7 @@ export function laterChangesReader(
       if (gap !== undefined && !isGapHarmless) throw new UndoError("gap", gap);
       for (const row of page.Changes ?? []) {
         const step = byId.get(idOf({ kind: row.Kind, name: row.Name, id: row.ID ?? "" }));
-        if (step !== undefined) changed.add(step);
+        if (step !== undefined && row.Index > (step.request ?? 0)) changed.add(step);
         if (row.Kind === "acl") aclRows.push(row);
         after = Math.max(after, row.Index);
       }

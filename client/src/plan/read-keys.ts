@@ -50,7 +50,7 @@ export async function readTree(
     const text = `the token can't read all keys under ${prefix}. Grant it key_prefix "${prefix}" with no deny rules, or use a longer prefix`;
     throw new PlanError("permission", text);
   }
-  if (await isAnonymousWithRules(transport, call)) {
+  if ((await isAnonymousWithRules(transport, call)) && !(await ownsTree(transport, prefix, call))) {
     const text = `without a token, the agent may silently hide keys. Use a token that can read all keys under ${prefix}`;
     throw new PlanError("permission", text);
   }
@@ -74,14 +74,12 @@ async function isAnonymousWithRules(transport: Transport, call: PlanOptions): Pr
   return Boolean(token.Policies?.length || token.Roles?.length);
 }
 
-/**
- * Returns whether the agent may omit the expiry times of keys. An agent that reports them also
- * reports the changes that the history omits. Consul's servers have no expiring keys.
- */
-export async function hidesExpiry(transport: Transport, call: PlanOptions): Promise<boolean> {
+/** Returns whether the token may write, and therefore read, every key under a prefix. */
+async function ownsTree(transport: Transport, Segment: string, call: PlanOptions) {
+  const body = [{ Resource: "key", Segment, Access: "write-prefix" }];
   try {
-    const { value } = await transport.call("GET /v1/history", { ...call, request: 1, limit: 1 });
-    return Boolean(value.Server) && !value.Omitted;
+    const { value } = await transport.call("POST /v1/internal/acl/authorize", { ...call, body });
+    return value?.[0]?.Allow === true;
   } catch (error) {
     if (error instanceof ApiError) return false;
     throw error;

@@ -47,7 +47,8 @@ export class Planner {
 
   /**
    * Returns the undo, within a prefix, of the latest request that has deleted keys under the prefix
-   * and has not been reverted.
+   * and has not been reverted. If that request ends a series of large transactions, the plan
+   * reverts the whole series.
    *
    * @throws {UndoError} if there is none, and as {@link planUndo} does
    */
@@ -71,8 +72,8 @@ export class Planner {
   /**
    * Returns the writes that copy a key, or with `recurse` all keys under a prefix.
    *
-   * @throws {PlanError} if the token may not read the whole source, or without `force` if a target
-   *   exists with other content
+   * @throws {PlanError} if the token may not read the whole source, if the agent is too old to keep
+   *   its expiry times, or without `force` if a target exists with other content
    */
   async planCopy(source: string, target: string, options: CopyOptions = {}): Promise<Plan> {
     return (await load()).planTransfer(this.#transport, { source, target, isMove: false }, options);

@@ -12,6 +12,9 @@ import { withExpiry } from "./with-expiry.ts";
 const runKeyOperation: typeof KeyOperation = async (api, operation) =>
   (await import("./kv-transaction.ts")).runKeyOperation(api, operation);
 
+/** Such a value fits into a transaction, which has it in base64. */
+const TXN_VALUE_MAX_BYTES = 350_000;
+
 export interface WriteOptions {
   readonly flags?: bigint;
   readonly cas?: bigint;
@@ -38,7 +41,8 @@ export async function putKey(
   if (key.startsWith("/")) {
     throw new RollcallError("request/bad", `Invalid key. Key must not begin with a '/': ${key}`);
   }
-  if (isRedirectedKey(key)) {
+  // Older agents ignore the parameter `expires-at`, but refuse a transaction with an expiry time.
+  if (isRedirectedKey(key) || (options.expiresAt && value.length <= TXN_VALUE_MAX_BYTES)) {
     const { flags = 0n, cas, acquire, release } = options;
     const Session = acquire ?? release ?? "";
     const lockVerb = acquire === undefined ? "unlock" : "lock";

@@ -85,12 +85,16 @@ export async function runUndo(
     ignoreGaps: flags.bool("ignore-gaps"),
   };
   const plan = await orRefusal(job, makePlan(planner, options), ADVICE);
-  const { index, steps, skipped } = plan;
+  const { index, requests, steps, skipped } = plan;
+  const source =
+    requests.length > 1
+      ? `${requests.length} requests, ${requests[0]} to ${index}`
+      : `request ${index}`;
 
   await printSteps(context, api, plan);
   const count = steps.length === 1 ? "1 change" : `${steps.length} changes`;
   if (steps.length > 0) {
-    stdout(`\nThis reverts ${count} from request ${index}.\n${formatNotes(plan)}`);
+    stdout(`\nThis reverts ${count} from ${source}.\n${formatNotes(plan)}`);
     if (!flags.bool("yes")) {
       stdout('Type "yes" to continue: ');
       if ((await context.readLine()).trim() !== "yes") throw new Failure("\nNothing was changed.");
@@ -100,7 +104,7 @@ export async function runUndo(
   await applyPlan(planner, plan, ({ length }) => `Reverted ${length} of ${count}`);
   if (steps.length > 0) {
     const rest = skipped.length > 0 ? `, and skipped ${skipped.length}` : "";
-    stdout(`Success! Reverted ${count} from request ${index}${rest}\n`);
+    stdout(`Success! Reverted ${count} from ${source}${rest}\n`);
   } else {
     const isDone = skipped.length === 0;
     stdout(formatNotes(plan));

@@ -1,5 +1,7 @@
 /** Undo, restore, copy and move do the whole job, or exit with 1 and name the rest. */
 import { expect, test } from "vitest";
+import { connectPlanner } from "../../embed/connect-planner.ts";
+import type { CliHost } from "../base/command.ts";
 import { startPlanLab } from "./testkit.ts";
 
 const TERMINAL = { terminalSize: () => ({ columns: 80, rows: 24 }) };
@@ -45,6 +47,80 @@ test("kv restore -recurse takes the latest deletion that has not been reverted",
 
   expect((await lab.run("kv restore -recurse -yes shop/")).exitCode).toBe(0);
   expect(await lab.read()).toEqual({ "shop/c": "1", "shop/d": "1" });
+});
+
+test("kv restore -recurse reverts all transactions of a large deletion, and no others", async () => {
+  await using lab = await startPlanLab();
+  const names = Array.from({ length: 260 }, (_, at) => `shop/${at % 2}/${at}`);
+  const runAll = async (Verb: string, keys: readonly string[]): Promise<void> => {
+    const operations = keys.map((Key) => ({ KV: { Verb, Key } }));
+    while (operations.length > 0) await lab.call("PUT", "txn", operations.splice(0, 128));
+  };
+  await runAll("set", names);
+  await runAll("delete", names.splice(0, 70));
+  await lab.platform.clock.run(60_000);
+  await runAll("delete", names.splice(0, 2));
+  const expected = await lab.read();
+  await runAll("delete", names);
+
+  const part = await lab.run("kv restore -recurse -yes shop/0/");
+  expect(part.output).toMatch(/Success! Reverted 94 changes from 2 requests, \d+ to \d+\n$/);
+  expect((await lab.run("kv restore -recurse -yes shop/")).exitCode).toBe(0);
+  expect(await lab.read()).toEqual(expected);
+});
+
+/**
+ * Changes the responses to those of an agent that does not report expiry times.
+ *
+ * @param servers if given, they do not know the operation that checks for expiry times
+ */
+function throughOldAgent(agent: "Consul" | "3.0.0", servers?: object): Partial<CliHost> {
+  const convert = async (url: string, response: Response): Promise<Response> => {
+    if (agent === "Consul" && url.includes("/history")) return new Response("", { status: 404 });
+    if (servers && url.includes("/members")) {
+      return Response.json([{ Status: 1, Tags: { role: "consul", ...servers } }]);
+    }
+    const text = (await response.text()).replaceAll(/,\s*"ExpiresAt": ?\d+|"Omitted": ?\[\],/g, "");
+    return new Response(text, response);
+  };
+  return {
+    connectPlanner: async (send, clock) =>
+      connectPlanner(async (url, { body = null, ...init }) => {
+        const isUnknown = servers !== undefined && typeof body === "string";
+        const known = isUnknown ? body.replaceAll("check-not-expiring", "other") : body;
+        return convert(url, await send(url, { ...init, ...(known && { body: known }) }));
+      }, clock),
+  };
+}
+
+test.each(["Consul", "3.0.0"] as const)(
+  "through an agent of %s, no key is moved without its expiry time",
+  async (agent) => {
+    await using lab = await startPlanLab();
+    for (const key of ["a/grant?ttl=2h", "a/plain"]) await lab.put(key, 1);
+    const before = await lab.read();
+
+    expect(await lab.run("kv mv -recurse a/ b/", throughOldAgent(agent))).toEqual(
+      failure(/a\/grant expires, but this agent/),
+    );
+    expect(await lab.run("kv mv a/grant b", throughOldAgent(agent, { rollcall: "3.0.0" }))).toEqual(
+      failure(/may expire, but this agent/),
+    );
+    expect(await lab.read()).toEqual(before);
+    expect((await lab.run("kv cp a/plain b", throughOldAgent(agent))).exitCode).toBe(0);
+    expect((await lab.run("kv cp a/plain c", throughOldAgent(agent, {}))).exitCode).toBe(0);
+  },
+);
+
+test("only a token that can read a key learns whether it expires", async () => {
+  await using lab = await startPlanLab();
+  await lab.put("old/secret/b?ttl=2h", 1);
+  const body = JSON.stringify([{ KV: { Verb: "check-not-expiring", Key: "old/secret/b" } }]);
+  const check = async (token: string) =>
+    (await lab.platform.clock.until(lab.request("PUT /v1/txn", body, token))).body;
+
+  expect(await check("root")).toContain("expires");
+  expect(await check(await lab.createToken(ALL_BUT_SECRET))).toContain("Permission denied");
 });
 
 test.each(["8s", "2h"])("a key with a TTL of %s keeps its expiry time everywhere", async (ttl) => {
@@ -110,6 +186,7 @@ test.each(["mv", "cp"])("kv %s refuses a folder that the ACLs have filtered", as
   await lab.call("PUT", "acl/token/00000000-0000-0000-0000-000000000002", { Policies });
   expect(await lab.run(line, { token: "" })).toEqual(failure(/without a token/));
   expect(await lab.read()).toEqual({ "old/a": "1", "old/secret/b": "1" });
+  expect((await lab.run(`kv ${verb} -recurse old/a new/a`, { token: "" })).exitCode).toBe(0);
 });
 
 test("kv mv checks the permissions of its last transaction before the first one", async () => {
@@ -140,7 +217,9 @@ test("kv restore does not revert its own restore without -index", async () => {
   const broken = await lab.lastIndex();
 
   expect((await lab.run("kv restore release")).exitCode).toBe(0);
-  expect(await lab.run("kv restore release")).toEqual(failure(/already returned .* -index/));
+  expect(await lab.run("kv restore release")).toEqual(
+    failure(new RegExp(`already returned .* version ${broken}\\b.* -index`)),
+  );
   expect(await lab.read()).toEqual({ release: "2" });
   expect((await lab.run(`kv restore -index=${broken} release`)).exitCode).toBe(0);
   expect(await lab.read()).toEqual({ release: "3" });
@@ -160,3 +239,12 @@ test.each(["undo INDEX", "kv restore -recurse db/"])(
     expect((await lab.run(line.replace(/ \S+$/, " -values$&"))).output).toContain("+ 271828");
   },
 );
+
+test("kv restore changes nothing and succeeds if it has already restored a deleted key", async () => {
+  await using lab = await startPlanLab();
+  await lab.put("a", 1);
+  await lab.call("DELETE", "kv/a");
+
+  for (const _ of ["first", "again"]) expect((await lab.run("kv restore a")).exitCode).toBe(0);
+  expect(await lab.read()).toEqual({ a: "1" });
+});

@@ -460,7 +460,9 @@ export const AclAuthorizationRequest = struct("ACLAuthorizationRequest", {
         "The name of the key, service or other resource. The `acl`, `keyring`, `operator` and `mesh` resources don't have names.",
     }),
   ),
-  Access: text({ description: "The access level to test: `read`, `list` or `write`." }),
+  Access: text({
+    description: "The access level to test: `read`, `list`, `write` or, for keys, `write-prefix`.",
+  }),
 });
 export type AclAuthorizationRequest = Static<typeof AclAuthorizationRequest>;
 

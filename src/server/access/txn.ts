@@ -97,7 +97,7 @@ function writeFault(
 function requireKvOp(caller: ResolvedToken, { Verb, DirEnt }: NonNullable<TxnOp["KV"]>): void {
   if (isKvWrite(Verb)) requireKeyWrite(caller, Verb, DirEnt.Key);
   else if (Verb === "check-not-exists") requireAccess(caller, "key", DirEnt.Key, "write");
-  else if (Verb === "check-index" || Verb === "check-session") {
+  else if (["check-index", "check-session", "check-not-expiring"].includes(Verb)) {
     requireAccess(caller, "key", DirEnt.Key, "read");
   } else if (Verb === "get-tree") {
     // The result is not needed. The call matters only while the token's permissions are recorded

@@ -28,6 +28,9 @@ export const aclCallerHandlers: Pick<
   "ACL.Authorize": async (context, { Requests, Token }) => {
     const { authorizer } = await aclOf(context).tokens.resolve(Token);
     return (Requests ?? []).map((request) => {
+      if (request.Resource === "key" && request.Access.toLowerCase() === "write-prefix") {
+        return { ...request, Allow: authorizer.allowsPrefix("key", request.Segment, "write") };
+      }
       const { resource, access } = parseAccess(request.Resource, request.Access);
       // Unlike `allows`, `explain` adds nothing to a recording of the token (`ACL.Record`). That is
       // intended, because the token only asks about these permissions, and does not use them.

@@ -36,6 +36,7 @@ import {
   applyDeletion,
   requireFewRepeatedTags,
 } from "./catalog.ts";
+import { expiringKeyFault, isExpiryCheck } from "./check-not-expiring.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, expiryFault, replicatedKeyFault } from "./kv.ts";
@@ -165,7 +166,7 @@ function* read(
 ): Steps<TxnResponse> {
   const Errors = validate(context, ops, caller);
   if (Errors !== undefined) return { Results: null, Errors };
-  const applied = withoutIgnored(caller, ops);
+  const applied = withoutIgnored(caller, ops).filter((op) => !isExpiryCheck(op));
   const response = yield* context.store.readTxn(applied, view);
   return yield* readable(caller, response, ops, applied);
 }
@@ -248,7 +249,8 @@ function validate(
     const What =
       faultOf(context, op) ??
       denied.find((error) => error.OpIndex === OpIndex)?.What ??
-      // Check the lock last, because its error reveals the state of the key.
+      // Check these last, because their errors reveal the state of the key.
+      (isExpiryCheck(op) ? expiringKeyFault(context.store.view(), op) : undefined) ??
       (op.KV?.Verb === "lock" ? lockFault(context, op.KV, ops.slice(0, OpIndex)) : undefined);
     if (What === undefined) continue;
     (faults ??= []).push({ OpIndex, What });

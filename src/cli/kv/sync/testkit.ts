@@ -57,6 +57,7 @@ export async function startSyncLab({
 
   return {
     platform,
+    request: agent.request,
     send,
     call,
     start,

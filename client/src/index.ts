@@ -29,6 +29,7 @@ export type {
   PlanResult,
   PlanStep,
   UndoPlan,
+  UndoStep,
 } from "./plan/plan.ts";
 export type { HealthReport, Registration, RegistrationOptions } from "./registration.ts";
 export type { CallOptions, CallRequest, Consistency, Endpoint, Options } from "./request.ts";

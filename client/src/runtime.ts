@@ -70,6 +70,9 @@ export const systemRuntime: Runtime = {
 
 export const wallMsOf = (runtime: Runtime): number => runtime.wallMs?.() ?? Date.now();
 
+/** Converts a time in the format of RFC 3339 to milliseconds since 1970, and null to NaN. */
+export const parseTimeMs = (time: string | null): number => Date.parse(time ?? "");
+
 /** Returns a module of Node; undefined in browsers. */
 export const nodeModule = (name: string): unknown => process?.getBuiltinModule?.(name);
 

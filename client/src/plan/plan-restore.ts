@@ -3,6 +3,7 @@ import type { StateChange } from "../endpoints.ts";
 import { PlanError, UndoError } from "../errors.ts";
 import { readHistoryPages } from "../resources/history-pages.ts";
 import { Kv, type KvEntry, type KvVersion } from "../resources/kv.ts";
+import { parseTimeMs } from "../runtime.ts";
 import type { Transport } from "../transport.ts";
 import {
   compareRequest,
@@ -126,7 +127,7 @@ async function compareSeries(
   for await (const page of readHistoryPages(transport, { ...query, prefix, limit: 1000 })) {
     for (const row of page.Changes ?? []) {
       if (row.Index >= last.Index) continue;
-      const pauseMs = Date.parse(next.Time ?? "") - Date.parse(row.Time ?? "");
+      const pauseMs = parseTimeMs(next.Time) - parseTimeMs(row.Time);
       if (!(pauseMs <= SERIES_PAUSE_MAX_MS)) return series;
       if (row.Index >= seenIndex || !mayBeDeletion(row)) continue;
       seenIndex = row.Index;

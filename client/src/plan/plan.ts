@@ -94,8 +94,13 @@ export interface Plan {
   readonly continues: boolean;
 }
 
+/** The change that an undo makes to one record. */
+export type UndoStep = PlanStep;
+
 /** The changes that revert one request. */
 export interface UndoPlan extends Plan {
+  /** One step for each record to change. It is empty if all records have their previous values. */
+  readonly steps: readonly UndoStep[];
   /** The Raft index of the request to revert. */
   readonly index: number;
   /** The indexes of all requests to revert, in ascending order. The last one is `index`. */

@@ -129,7 +129,7 @@ test("sends the whole http URL to the proxy", async () => {
   const { platform, requests, openStreams } = await proxyNetwork();
   const HTTP = "http://shop.test:81/up?a=1";
   expect(await firstReport(platform, { HTTP })).toBe(
-    `passing: HTTP GET ${HTTP}: 200 OK Output: there`,
+    "passing: HTTP GET http://shop.test:81/up?***: 200 OK Output: there",
   );
   expect(requests.map(summarize)).toEqual([
     { line: `GET ${HTTP}`, host: "shop.test:81", proxyAuthorization: AUTHORIZATION },

@@ -40,7 +40,7 @@ const FACTS = {
     Nodes: [{ Node: "b", Address: "10.0.0.2", Status: "passing" }],
   }),
   health: fact({ FailureTolerance: 1, Servers: [server("a"), server("b", { Leader: true })] }),
-  backup: fact({ Location: "/backups", Healthy: true, Newest: "1", Age: "1s", LastError: "" }),
+  backup: fact({ Location: "s3://backups", Healthy: true, Newest: "1", Age: "1s", LastError: "" }),
   storage: fact({ SizeBytes: 1, QuotaBytes: 100 }),
   peerings: fact([]),
   datacenters: fact([]),

@@ -203,7 +203,7 @@ test("follows each service under the prefix", async () => {
   expect(output).toMatch(/worker: applied by 1 of 1\n/);
 });
 
-test("doesn't succeed if a finished service rolls back while another is still busy", async () => {
+test("doesn't succeed if a finished service crashes while another is still busy", async () => {
   const { clock, first, addInstance, startSync } = await startOrders();
   addInstance("-name=worker", "-settle=40s");
   await clock.run(45_000);
@@ -212,7 +212,9 @@ test("doesn't succeed if a finished service rolls back while another is still bu
   await clock.run(30_000);
   expect(first.servedMode).toBe("two");
   first.apps.at(-1)?.exit(CRASH);
-  expect(await clock.until(syncing)).toEqual(result(1, "orders: failed at orders-9001"));
+  expect(await clock.until(syncing)).toEqual(
+    result(1, /Error! .*check is failing for orders-9001/),
+  );
 });
 
 test("doesn't wait for a finished service that has since stopped", async () => {

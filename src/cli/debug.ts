@@ -36,9 +36,9 @@ Usage: rollcall debug [options]
   its configuration and member list. If you interrupt the capture, the archive
   is still written.
 
-  The archive excludes tokens, encryption keys and health check headers. It may
-  include service names, key names, addresses, and any passwords in check URLs
-  or scripts.
+  The archive excludes tokens, encryption keys and the credentials of health
+  checks. It may include service names, key names, addresses, and the arguments
+  of watch handlers.
 
       $ rollcall debug -duration=1m -interval=10s`,
   flags: [

@@ -15,6 +15,13 @@ export function withoutSecrets([name, value]: readonly [string, unknown]): [stri
   if (HEADERS.test(name) && typeof value === "object" && value !== null) {
     return [name, Object.fromEntries(Object.keys(value).map((header) => [header, ["hidden"]]))];
   }
+  // Nor can the credentials among a check's arguments, or in the query of its URL.
+  if (name === "ScriptArgs" && Array.isArray(value)) {
+    return [name, value.map((argument, i) => (i === 0 ? hideSecrets(argument) : "hidden"))];
+  }
+  if (name === "HTTP" && typeof value === "string") {
+    return [name, withoutSecretParts(value).replace(/([?#]).+/s, "$1hidden")];
+  }
   if (typeof value === "string") {
     const isSecret = SECRET.test(name) || (BODY.test(name) && value !== "");
     return [name, isSecret ? "hidden" : withoutSecretParts(value)];

@@ -73,6 +73,8 @@ test("hides secrets at any depth", async () => {
     `-hcl=check { name = "d" http = "http://h/" interval = "1s" body = "{\\"password\\":\\"s3cret-12\\"}" }`,
     `-hcl=watches = [{ type = "checks" args = ["/bin/x", "--password", "s3cret-13", "{\\"token\\": \\"s3cret-14\\"}"] }]`,
     `-hcl=watches = [{ type = "checks" args = ["/bin/sh", "-c", "x -v --db-password 's3cret 15' --user u"] }]`,
+    '-hcl=check { name = "e" http = "http://h/?code=s3cret-16" interval = "1s" }',
+    '-hcl=enable_local_script_checks = true check { name = "f" args = ["mysqladmin", "-ps3cret-17"] interval = "1s" }',
     `-retry-join=provider=os user_name=u password = "a \\" s3cret-10" "token"=s3cret-11`,
   );
   expect(JSON.stringify(own)).not.toMatch(/s3cret|pUqJrVy/);

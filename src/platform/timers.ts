@@ -116,7 +116,7 @@ export function pause(clock: Clock, durationMs: number, signal: AbortSignal): Pr
 export async function waitAtMost(
   clock: Clock,
   maxMs: number,
-  work: PromiseLike<void>,
+  work: PromiseLike<unknown>,
 ): Promise<void> {
   let expire = (): void => {};
   using _timer = clock.after(maxMs, () => expire());

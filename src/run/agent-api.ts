@@ -1,12 +1,5 @@
 /** Requests to the local agent, each with a deadline and with errors that say what to do. */
-import {
-  Api,
-  type ApiRequest,
-  type ApiResponse,
-  type Endpoint,
-  type RawResponse,
-  type ValueOf,
-} from "../api/index.ts";
+import { Api, type ApiResponse, type Endpoint, type ValueOf } from "../api/index.ts";
 import { classifyError, messageOf } from "../errors/index.ts";
 import { deadlineSignal } from "../platform/index.ts";
 import { RunError, type RunOptions } from "./run-options.ts";
@@ -32,40 +25,37 @@ export class AgentApi {
    * Returns a client whose responses have the status 200 or 404. Its requests throw a `RunError`
    * for any other status, or if there is no response in time.
    */
-  within(limits: Limits): Api {
-    return new Api((request) => this.#send(request, limits));
-  }
-
-  async #send(request: ApiRequest, { needs, timeoutMs, ...limits }: Limits): Promise<RawResponse> {
+  within({ needs, timeoutMs, ...limits }: Limits): Api {
     const { platform, send, readToken } = this.#options;
-    const token = limits.token ?? this.token ?? (await readToken());
-    using deadline = deadlineSignal(platform.clock, timeoutMs, { signal: limits.signal });
-    const { signal } = deadline;
-    const response = await send({ ...request, token, signal }).catch((error: unknown) => {
-      const text = signal.aborted
-        ? "the agent did not respond in time; it may be waiting for the servers"
-        : `cannot reach the agent: ${messageOf(error)}`;
-      throw new RunError(text, { isTransient: true });
+    return new Api(async (request) => {
+      const token = limits.token ?? this.token ?? (await readToken());
+      using deadline = deadlineSignal(platform.clock, timeoutMs, { signal: limits.signal });
+      const { signal } = deadline;
+      const response = await send({ ...request, token, signal }).catch((error: unknown) => {
+        const text = signal.aborted
+          ? "the agent did not respond in time; it may be waiting for the servers"
+          : `cannot reach the agent: ${messageOf(error)}`;
+        throw new RunError(text, { isTransient: true });
+      });
+      if (response.status === 200 || response.status === 404) return response;
+      throw errorOf(response.status, response.body, needs);
     });
-
-    const { status, body } = response;
-    if (status === 200 || status === 404) return response;
-
-    const { reason } = classifyError(body);
-    if (reason === "permission-denied") throw lacksPermission(needs);
-    if (reason === "token-unknown") {
-      // In a rotation, the token file soon has a new one.
-      const text = "the ACL token does not exist; it may have been deleted";
-      throw new RunError(text, { isTransient: true });
-    }
-    if (reason === "token-unresolved") {
-      const text = "the agent can't reach the servers, which must confirm the ACL token";
-      throw new RunError(text, { isTransient: true });
-    }
-
-    const isTransient = status >= 500 || status === 429;
-    throw new RunError(`the agent responded with ${status}: ${body.trim()}`, { isTransient });
   }
+}
+
+/** Both usually end by themselves: in a rotation, the token file soon has a new token. */
+const TOKEN_PROBLEMS = new Map<string | undefined, string>([
+  ["token-unknown", "the ACL token does not exist; it may have been deleted"],
+  ["token-unresolved", "the agent can't reach the servers, which must confirm the ACL token"],
+]);
+
+function errorOf(status: number, body: string, needs: string): RunError {
+  const { reason } = classifyError(body);
+  if (reason === "permission-denied") return lacksPermission(needs);
+
+  const text = TOKEN_PROBLEMS.get(reason) ?? `the agent responded with ${status}: ${body.trim()}`;
+  const isTransient = TOKEN_PROBLEMS.has(reason) || status >= 500 || status === 429;
+  return new RunError(text, { isTransient });
 }
 
 export const lacksPermission = (needs: string): RunError =>

@@ -1,5 +1,6 @@
 /** One run of an app, from its start to its end, and how long it has been healthy or failing. */
 import { alignedDelayMs, pause } from "../platform/index.ts";
+import { probeIdsOf } from "./definition.ts";
 import type { AppStatus, RunningApp } from "./rollout/messages.ts";
 import { RELAPSE_MS } from "./rollout/rules.ts";
 import type { AppEnd, AppProcess, RunOptions } from "./run-options.ts";
@@ -27,8 +28,11 @@ export class AppRun {
   command: Verdict;
   /** Whether the last result of the probes was a pass, however long the agent has been silent. */
   didProbesPass = false;
-  /** Whether the check command and a TTL have replaced the probe, which would keep connecting. */
-  isProbeDropped = false;
+  /** The probes of this run. There are none once the check command and a TTL have replaced them. */
+  probeIds: readonly string[];
+  /** Why callers can't reach an app that has never passed; "" while that is being tested. */
+  addressProblem: string | undefined;
+  readonly hasCheckCommand: boolean;
   readonly ended: Promise<AppEnd>;
   readonly #process: AppProcess;
   readonly #options: RunOptions;
@@ -40,6 +44,7 @@ export class AppRun {
   #passingMs = 0;
   #judgedAt: number;
   #reasonAt = -Infinity;
+  #loggedHealth: Verdict["health"] = "unknown";
 
   /** @param onChange called when the app has ended, or the check command's result has changed */
   constructor(process: AppProcess, options: RunOptions, onChange: () => void) {
@@ -47,7 +52,9 @@ export class AppRun {
     this.#options = options;
     this.#onChange = onChange;
     this.#startedAt = this.#judgedAt = options.platform.clock.now();
-    this.command = process.check === undefined ? PASSING : UNKNOWN;
+    this.probeIds = probeIdsOf(options);
+    this.hasCheckCommand = process.check !== undefined;
+    this.command = this.hasCheckCommand ? UNKNOWN : PASSING;
 
     this.ended = process.ended.then((end) => {
       this.end = end;
@@ -62,10 +69,6 @@ export class AppRun {
   /** How long the app has been running, or had been when it ended. */
   get ageMs(): number {
     return (this.#endedAt ?? this.#options.platform.clock.now()) - this.#startedAt;
-  }
-
-  get hasCheckCommand(): boolean {
-    return this.#process.check !== undefined;
   }
 
   /** Whether the app has ended in a way that is no crash. */
@@ -110,7 +113,8 @@ export class AppRun {
 
   /** Counts only the time between two equal results, so that silence counts for neither side. */
   #judge(): void {
-    const now = this.#options.platform.clock.now();
+    const { platform, service, timeoutMs, log } = this.#options;
+    const now = platform.clock.now();
     const verdicts = [this.command, this.#probes];
     const { health, reason = "" } =
       verdicts.find((one) => one.health === "failing") ??
@@ -129,7 +133,7 @@ export class AppRun {
       if (this.failingMs >= RELAPSE_MS) this.#passingMs = 0;
 
       // A reason from the first moments is often just that the app doesn't listen yet.
-      const isEarly = !this.hasPassed && this.failingMs <= this.#options.timeoutMs;
+      const isEarly = !this.hasPassed && this.failingMs <= timeoutMs;
       if (reason !== this.reason && (isEarly || now - this.#reasonAt >= REASON_INTERVAL_MS)) {
         this.reason = reason;
         this.#reasonAt = now;
@@ -137,6 +141,11 @@ export class AppRun {
     }
     this.health = health;
     this.#judgedAt = now;
+
+    const isStarting = !this.hasPassed && this.failingMs < timeoutMs;
+    if (health === "unknown" || health === this.#loggedHealth || isStarting) return;
+    this.#loggedHealth = health;
+    log(`${service.ID} is ${health === "passing" ? "healthy" : `failing: ${this.reason}`}`);
   }
 
   async #keepChecking(check: NonNullable<AppProcess["check"]>): Promise<void> {

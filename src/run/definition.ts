@@ -24,6 +24,8 @@ export interface DefinitionParts {
   readonly isHealthy: boolean;
   /** An agent delays a check's new output by minutes, but it syncs new notes at once. */
   readonly notes: string;
+  /** Whether probes watch the app while it runs. Otherwise, the process check needs renewals. */
+  readonly isProbed: boolean;
   readonly hasProbes: boolean;
   /** It is undefined until the agent has been asked. */
   readonly nodeAddress: string | undefined;
@@ -31,13 +33,18 @@ export interface DefinitionParts {
 
 export const ownProbeId = (instanceId: string): string => `${runCheckId(instanceId)}:probe`;
 
-/** Returns the IDs of the checks that the agent runs. Those of the user's definition come first. */
-export function probeIdsOf({ service, probe }: RunOptions): readonly string[] {
-  const given = (service.Checks ?? []).map(
-    ({ CheckID }, at) => CheckID || `${runCheckId(service.ID)}:check-${at + 1}`,
-  );
-  return probe === undefined ? given : [...given, ownProbeId(service.ID)];
+/** Returns the checks that the agent runs. Those of the user's definition come first. */
+function probesOf({ service, probe }: RunOptions, nodeAddress = "") {
+  const given = (service.Checks ?? []).map((check, at) => ({
+    ...check,
+    CheckID: check.CheckID || `${runCheckId(service.ID)}:check-${at + 1}`,
+  }));
+  if (probe === undefined) return given;
+  const address = { host: service.Address || nodeAddress, port: service.Port };
+  return [...given, { CheckID: ownProbeId(service.ID), ...probeCheckOf(probe, address) }];
 }
+
+export const probeIdsOf = (options: RunOptions) => probesOf(options).map(({ CheckID }) => CheckID);
 
 /** Returns the check that tests an app at an address. */
 export function probeCheckOf(probe: NonNullable<RunOptions["probe"]>, address: IpAddress) {
@@ -51,36 +58,26 @@ export function probeCheckOf(probe: NonNullable<RunOptions["probe"]>, address: I
 
 /** Returns the body of a registration. */
 export function definitionOf(options: RunOptions, parts: DefinitionParts): object {
-  const { service, probe } = options;
-  const ids = probeIdsOf(options);
+  const { service } = options;
   const hasOwnAddress = service.Address !== "" && service.Address !== parts.nodeAddress;
   const DeregisterCriticalServiceAfter = KEEP_CRITICAL[hasOwnAddress ? "withOwnAddress" : "onNode"];
 
   const processCheck = {
     CheckID: runCheckId(service.ID),
     Name: "Process",
-    TTL: ids.length > 0 ? TTL_WITH_PROBE : WORKER_TTL,
+    TTL: parts.isProbed ? TTL_WITH_PROBE : WORKER_TTL,
     Notes: parts.notes,
   };
-  const probes: object[] = (service.Checks ?? []).map((check, at) => ({
-    ...check,
-    CheckID: ids[at],
-  }));
-  if (probe !== undefined) {
-    const address = { host: service.Address || parts.nodeAddress || "", port: service.Port };
-    probes.push({ CheckID: ids.at(-1), ...probeCheckOf(probe, address) });
-  }
+  const probes = parts.hasProbes ? probesOf(options, parts.nodeAddress) : [];
 
   const published = Object.entries(parts.meta).map(([name, text]) => [name, text && shorten(text)]);
   return {
     ...service,
     Meta: { ...service.Meta, ...Object.fromEntries(published) },
-    Checks: [processCheck, ...(parts.hasProbes ? probes : [])].map((check) => ({
+    Checks: [processCheck, ...probes].map((check) => ({
+      DeregisterCriticalServiceAfter,
       ...check,
       ...(parts.isHealthy && { Status: "passing" }),
-      DeregisterCriticalServiceAfter:
-        (check as Record<string, unknown>)["DeregisterCriticalServiceAfter"] ||
-        DeregisterCriticalServiceAfter,
     })),
   };
 }

@@ -124,5 +124,5 @@ test.each([
 test("a step that the diagrams don't have is a bug", () => {
   const instance = new Phases(INSTANCE_STEPS, "crashed");
   expect(() => instance.enter("running")).toThrow("the phase running can't follow crashed");
-  expect(() => new Phases(REGISTRATION_STEPS, "new").enter("registered")).toThrow("can't follow");
+  expect(() => new Phases(REGISTRATION_STEPS, "new").enter("displaced")).toThrow("can't follow");
 });

@@ -4,7 +4,7 @@
  * `phases.ts` draws the phases.
  */
 import { messageOf } from "../errors/index.ts";
-import { pause, waitAtMost } from "../platform/index.ts";
+import { waitAtMost } from "../platform/index.ts";
 import {
   formatPrefixes,
   PLANNED_OUTPUTS,
@@ -26,8 +26,6 @@ import type { StateFile } from "./state-file.ts";
 
 /** How long the killed children of the previous app may still hold its port. */
 const PORT_RELEASE_MS = 2000;
-/** How long a drain waits for its first notice, which an agent can hold up early in an outage. */
-const FIRST_NOTICE_MS = 5000;
 /** The exit codes by which shells and runtimes report SIGKILL and SIGTERM. */
 const [KILLED, TERMINATED] = [137, 143];
 const NO_SETTINGS_OUTPUT = "The app can't start, because it has no settings yet";
@@ -58,9 +56,6 @@ export class Instance implements Disposable {
   #launching: Promise<void> | undefined;
   #hasPredecessor = false;
   #meta: Meta;
-  /** Why callers can't reach an app that has never passed; "" while that is being tested. */
-  #addressProblem: string | undefined;
-  #loggedHealth: Verdict["health"] = "unknown";
 
   constructor(api: AgentApi, file: StateFile, options: RunOptions, listener: Listener) {
     const { platform, prefixes } = options;
@@ -198,8 +193,6 @@ export class Instance implements Disposable {
 
     this.#run = new AppRun(process, this.#options, () => this.#onChange());
     this.#phase.enter("running");
-    this.#addressProblem = undefined;
-    this.#loggedHealth = "unknown";
   }
 
   /**
@@ -213,8 +206,7 @@ export class Instance implements Disposable {
   /** Whether the probes alone can show the health of the app, and have shown it to be healthy. */
   get #canLeaveToProbes(): boolean {
     const run = this.#run;
-    const isProbed = this.#hasProbes && run?.isProbeDropped === false;
-    return this.#phase.is("running") && isProbed && run.hasPassed;
+    return this.#phase.is("running") && run?.hasPassed === true && run.probeIds.length > 0;
   }
 
   /** Ends the instance's time in lookups, unless it is left to its probes. */
@@ -247,20 +239,13 @@ export class Instance implements Disposable {
     const mayBeListed = run?.hasPassed === true || !this.#registration.isInSync;
     const hasCallers = service.Port > 0 && mayBeListed && run?.health !== "failing";
 
-    const sent = new AbortController();
-    if (hasCallers && isCutOff) void this.#registration.announceDrain(() => sent.abort());
-    else sent.abort();
-    const announced = pause(platform.clock, FIRST_NOTICE_MS, sent.signal);
+    const announced = hasCallers && isCutOff && this.#registration.announceDrain();
     await Promise.all([this.#registration.flush(), announced]);
     if (run === undefined) return;
 
     if (hasCallers && run.end === undefined && run.stopLevel === "none") {
       log(`Draining for ${drainMs / 1000}s`);
-      await waitAtMost(
-        platform.clock,
-        drainMs,
-        run.ended.then(() => {}),
-      );
+      await waitAtMost(platform.clock, drainMs, run.ended);
     }
     await run.stop();
   }
@@ -324,7 +309,7 @@ export class Instance implements Disposable {
     // The rollout decides next whether the app restarts, or has crashed.
     if (run.end !== undefined) return this.#crashReport ?? `The app ${run.end.text}`;
     if (run.hasPassed) return run.command.health === "failing" ? run.reason : undefined;
-    return this.#addressProblem || (run.failingMs >= timeoutMs ? run.reason : starting);
+    return run.addressProblem || (run.failingMs >= timeoutMs ? run.reason : starting);
   }
 
   #onProbes(verdict: Verdict): void {
@@ -336,29 +321,17 @@ export class Instance implements Disposable {
 
     if (run.hasPassed) this.#crashReport = undefined;
     else if (run.failingMs >= RELAPSE_MS) void this.#testAddress(run);
-    this.#logHealth(run);
     this.#listener.onChange();
   }
 
   async #testAddress(run: AppRun): Promise<void> {
     const { service, probe, log } = this.#options;
     const host = service.Address || this.#registration.nodeAddress;
-    if (probe === undefined || !host || this.#addressProblem !== undefined) return;
+    if (probe === undefined || !host || run.addressProblem !== undefined) return;
 
-    this.#addressProblem = "";
-    const problem = await explainAddress(this.#options, host);
-    if (run !== this.#run) return;
-    this.#addressProblem = problem;
-    if (problem !== undefined) log(`Warning: ${problem}`);
-  }
-
-  #logHealth({ health, hasPassed, failingMs, reason }: AppRun): void {
-    const { service, timeoutMs, log } = this.#options;
-    const isStarting = !hasPassed && failingMs < timeoutMs;
-    if (health === "unknown" || health === this.#loggedHealth || isStarting) return;
-
-    this.#loggedHealth = health;
-    log(`${service.ID} is ${health === "passing" ? "healthy" : `failing: ${reason}`}`);
+    run.addressProblem = "";
+    run.addressProblem = await explainAddress(this.#options, host);
+    if (run.addressProblem !== undefined) log(`Warning: ${run.addressProblem}`);
   }
 
   #onChange(): void {

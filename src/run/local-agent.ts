@@ -15,34 +15,36 @@ const TIMEOUT_MS = 3000;
 /** Early in an outage, an agent can wait seven seconds for the servers to confirm a token. */
 const ANNOUNCE_TIMEOUT_MS = 10_000;
 
+/** The agent, as one token can use it. */
 export class LocalAgent {
-  readonly #api: AgentApi;
+  readonly token: string;
+  readonly #api: Api;
+  readonly #patientApi: Api;
   readonly #options: RunOptions;
-  readonly #signal: AbortSignal;
 
-  constructor(api: AgentApi, options: RunOptions, signal: AbortSignal) {
-    this.#api = api;
+  constructor(api: AgentApi, options: RunOptions, token: string, signal: AbortSignal) {
+    const { Name, Connect } = options.service;
+    const needs = `service:write on ${Name}${Connect ? ", and on its sidecar if it has one" : ""}`;
+    this.token = token;
+    this.#api = api.within({ token, needs, signal, timeoutMs: TIMEOUT_MS });
+    this.#patientApi = api.within({ token, needs, signal, timeoutMs: ANNOUNCE_TIMEOUT_MS });
     this.#options = options;
-    this.#signal = signal;
   }
 
   /** Returns the checks of the instance. The list is empty if the token can't see them. */
-  async readChecks(token: string): Promise<readonly HealthCheck[]> {
+  async readChecks(): Promise<readonly HealthCheck[]> {
     const query = { filter: `ServiceID == "${this.#options.service.ID}"` };
-    const response = await this.#as(token).request("GET /v1/agent/checks", {
-      query,
-      isVisit: true,
-    });
+    const response = await this.#api.request("GET /v1/agent/checks", { query, isVisit: true });
     return Object.values(parseResponse(response) ?? {});
   }
 
   /** Returns the address that lookups return for the node, or loopback if it is hidden. */
-  async readNodeAddress(node: string, token: string): Promise<string> {
+  async readNodeAddress(node: string): Promise<string> {
     const { service, probe, log } = this.#options;
     if (probe === undefined && service.Address === "") return "";
 
     // `/v1/agent/self` needs `agent:read`, and the catalog needs the servers.
-    const members = parseResponse(await this.#as(token).request("GET /v1/agent/members"));
+    const members = parseResponse(await this.#api.request("GET /v1/agent/members"));
     const address = members?.find(({ Name }) => Name === node)?.Addr;
     if (address === undefined && service.Address === "") {
       log(`Warning: probing ${LOOPBACK}, because the ACL token lacks node:read on ${node}`);
@@ -57,15 +59,10 @@ export class LocalAgent {
    * @param own the process check with this ID, if the agent has one
    * @returns the metadata that an earlier wrapper has left, or the problem if the ID is taken
    */
-  async inspectId(
-    own: HealthCheck | undefined,
-    token: string,
-  ): Promise<{ leftMeta?: Meta; conflict?: string }> {
+  async inspectId(own: HealthCheck | undefined): Promise<{ leftMeta?: Meta; conflict?: string }> {
     const { ID, Name, Address, Port } = this.#options.service;
-    const response = await this.#as(token).request("GET /v1/agent/service/:service", {
-      path: ID,
-      isVisit: true,
-    });
+    const request = { path: ID, isVisit: true };
+    const response = await this.#api.request("GET /v1/agent/service/:service", request);
     if (response.status === 404) return {};
 
     const other = parseResponse(response);
@@ -86,50 +83,42 @@ export class LocalAgent {
   }
 
   /** Resolves if the servers have a leader and know the token. The agent's cache can't tell. */
-  async confirmToken(token: string): Promise<void> {
-    const { ID, Name } = this.#options.service;
+  async confirmToken(): Promise<void> {
+    const { ID, Name: path } = this.#options.service;
     const query = { consistent: true, filter: `Service.ID == "${ID}"` };
-    const api = this.#as(token, { needs: `service:read on ${Name}` });
-    await api.request("GET /v1/health/service/:service", { path: Name, query, isVisit: true });
+    await this.#api.request("GET /v1/health/service/:service", { path, query, isVisit: true });
   }
 
-  async register(definition: object, token: string): Promise<void> {
+  async register(definition: object): Promise<void> {
     const body = JSON.stringify(definition);
-    await this.#as(token).request("PUT /v1/agent/service/register", { body });
+    await this.#api.request("PUT /v1/agent/service/register", { body });
   }
 
-  async deregister(token: string): Promise<void> {
+  async deregister(): Promise<void> {
     const path = this.#options.service.ID;
-    await this.#as(token).request("PUT /v1/agent/service/deregister/:service", { path });
+    await this.#api.request("PUT /v1/agent/service/deregister/:service", { path });
   }
 
   /** Makes the process check critical with this output, or passing without one. */
-  async updateProcessCheck(failure: string | undefined, token: string): Promise<void> {
+  async updateProcessCheck(failure: string | undefined): Promise<void> {
     const Status = failure === undefined ? "passing" : "critical";
     const body = JSON.stringify({ Status, Output: failure ?? "" });
     const path = runCheckId(this.#options.service.ID);
-    await this.#as(token).request("PUT /v1/agent/check/update/:check", { path, body });
+    await this.#api.request("PUT /v1/agent/check/update/:check", { path, body });
   }
 
-  async enableMaintenance(reason: string, token: string): Promise<void> {
+  async enableMaintenance(reason: string): Promise<void> {
     const request = { path: this.#options.service.ID, query: { enable: "true", reason } };
-    await this.#as(token).request("PUT /v1/agent/service/maintenance/:service", request);
+    await this.#api.request("PUT /v1/agent/service/maintenance/:service", request);
   }
 
   /** Announces by gossip that the instance is about to stop. A Consul agent ignores the request. */
   async announceDrain(): Promise<void> {
-    const api = this.#as(this.#api.token ?? "", { timeoutMs: ANNOUNCE_TIMEOUT_MS });
-    await api.request("PUT /v1/agent/drain/:service", { path: this.#options.service.ID });
+    const path = this.#options.service.ID;
+    await this.#patientApi.request("PUT /v1/agent/drain/:service", { path });
   }
 
-  async deregisterCheck(id: string, token: string): Promise<void> {
-    await this.#as(token).request("PUT /v1/agent/check/deregister/:check", { path: id });
-  }
-
-  #as(token: string, rest?: { needs?: string; timeoutMs?: number }): Api {
-    const { Name, Connect } = this.#options.service;
-    const needs = `service:write on ${Name}${Connect ? ", and on its sidecar if it has one" : ""}`;
-    const limits = { timeoutMs: TIMEOUT_MS, signal: this.#signal };
-    return this.#api.within({ token, needs, ...limits, ...rest });
+  async deregisterCheck(id: string): Promise<void> {
+    await this.#api.request("PUT /v1/agent/check/deregister/:check", { path: id });
   }
 }

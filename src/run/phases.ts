@@ -37,18 +37,15 @@ export const INSTANCE_STEPS = {
 /**
  * The phases of a registration. The wrapper writes to its agent only while it has the ID.
  *
- *     new ──► claimed ──► registered ◄──► displaced
- *                └──────────────────────────▲
+ *     new ──► holding ◄──► displaced
  */
 export const REGISTRATION_STEPS = {
   /** The agent hasn't answered yet, or another instance has the ID. */
-  new: ["claimed"],
-  /** The ID is free, or an earlier wrapper has left it. */
-  claimed: ["registered", "displaced"],
-  /** The wrapper has sent a registration, which the agent may have lost since. */
-  registered: ["displaced"],
-  /** Another instance has taken the ID. */
-  displaced: ["registered"],
+  new: ["holding"],
+  /** The ID was free, or an earlier wrapper has left it. */
+  holding: ["displaced"],
+  /** The agent has lost the instance, and another one has taken the ID. */
+  displaced: ["holding"],
 } as const;
 
 export class Phases<Name extends string> {

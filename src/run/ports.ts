@@ -47,12 +47,9 @@ export async function explainAddress(
   host: string,
 ): Promise<string | undefined> {
   const { Port: port } = options.service;
-  const [local, listed] = [
-    { host: LOOPBACK, port },
-    { host, port },
-  ];
+  const listed = { host, port };
   // The app may begin to listen between two tests, so the local one comes first.
-  if (!(await isListening(options, local))) return undefined;
+  if (!(await isListening(options, { host: LOOPBACK, port }))) return undefined;
   if (await isListening(options, listed)) return undefined;
 
   if (!isOwnIp(options.platform.network, host) && options.service.Address === "") {

@@ -12,7 +12,7 @@ import {
 } from "../model/index.ts";
 import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
 import { PLANNED_OUTPUTS, runCheckId } from "../status/index.ts";
-import type { AgentApi } from "./agent-api.ts";
+import { lacksPermission, type AgentApi } from "./agent-api.ts";
 import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
 import { definitionOf, ownProbeId, probeIdsOf, type Meta } from "./definition.ts";
 import { LocalAgent } from "./local-agent.ts";
@@ -36,6 +36,8 @@ const FLUSH_MS = 3000;
  */
 const ANNOUNCE_PAUSES_MS = [250, 250, 250, 250, 500, 500, 1000, 1000];
 const ANNOUNCE_PAUSE_MAX_MS = DRAIN_NOTICE_MS / 2.5;
+/** How long a drain waits for its first notice, which an agent can hold up early in an outage. */
+const FIRST_NOTICE_MS = 5000;
 /** The most rounds of reading and writing that one change takes, with room to spare. */
 const ROUNDS_MAX = 6;
 
@@ -66,8 +68,9 @@ export class Registration implements Disposable {
   nodeAddress: string | undefined;
   /** Whether the agent has confirmed everything in the latest attempt. */
   isInSync = false;
+  /** Whether the wrapper depends on a token that its file no longer has. */
+  keepsPreviousToken = false;
   readonly #api: AgentApi;
-  readonly #agent: LocalAgent;
   readonly #options: RunOptions;
   readonly #registrant: Registrant;
   readonly #file: StateFile;
@@ -85,7 +88,6 @@ export class Registration implements Disposable {
 
   constructor(api: AgentApi, file: StateFile, options: RunOptions, registrant: Registrant) {
     this.#api = api;
-    this.#agent = new LocalAgent(api, options, this.#disposal.signal);
     this.#options = options;
     this.#registrant = registrant;
     this.#file = file;
@@ -94,20 +96,22 @@ export class Registration implements Disposable {
     void this.#keepSyncing();
   }
 
-  /** Whether the wrapper depends on a token that its file no longer has. */
-  get keepsPreviousToken(): boolean {
-    return this.#tokenWarning.isRaised;
-  }
-
-  /** Tells callers by gossip that the instance is about to stop, until the wrapper exits. */
-  async announceDrain(onSent: () => void): Promise<void> {
-    for (let count = 0; !this.#disposal.signal.aborted; count += 1) {
-      // The sync fails for the same reasons, and reports them.
-      await this.#agent.announceDrain().catch(() => {});
-      onSent();
-      const pauseMs = ANNOUNCE_PAUSES_MS[count] ?? ANNOUNCE_PAUSE_MAX_MS;
-      await pause(this.#options.platform.clock, pauseMs, this.#disposal.signal);
-    }
+  /**
+   * Tells callers by gossip that the instance is about to stop, until the wrapper exits. Resolves
+   * after the first notice.
+   */
+  announceDrain(count = 0): Promise<void> {
+    const { clock } = this.#options.platform;
+    const { signal } = this.#disposal;
+    // The sync fails for the same reasons, and reports them.
+    const sent = this.#agentFor(this.#api.token ?? "")
+      .announceDrain()
+      .catch(() => {});
+    void sent.then(async () => {
+      await pause(clock, ANNOUNCE_PAUSES_MS[count] ?? ANNOUNCE_PAUSE_MAX_MS, signal);
+      if (!signal.aborted) await this.announceDrain(count + 1);
+    });
+    return waitAtMost(clock, FIRST_NOTICE_MS, sent);
   }
 
   /** Returns why a new wrapper might not be able to register the instance, if there is a reason. */
@@ -115,9 +119,9 @@ export class Registration implements Disposable {
     const { platform, readToken } = this.#options;
     let problem: string | undefined = "the servers did not respond in time";
     const confirming = readToken()
-      .then((token) => this.#agent.confirmToken(token))
+      .then((token) => this.#agentFor(token).confirmToken())
       .then(() => (this.keepsPreviousToken ? "the new token doesn't work" : undefined), messageOf)
-      .then((result) => void (problem = result));
+      .then((result) => (problem = result));
     await waitAtMost(platform.clock, FLUSH_MS, confirming);
     return problem;
   }
@@ -171,61 +175,66 @@ export class Registration implements Disposable {
     try {
       const token = await readToken();
       if (token !== known) {
+        if (known !== undefined) await this.#requireSight(token, known);
         await this.#sync(token);
         this.#api.token = token;
         if (known !== undefined) log("Switched to the new token");
-        return;
       }
+      this.keepsPreviousToken = false;
       this.#tokenWarning.clear();
+      if (token !== known) return;
     } catch (error) {
       if (known === undefined) throw error;
+      this.keepsPreviousToken = true;
       this.#tokenWarning.raise(`keeping the previous token: ${messageOf(error)}`);
     }
     await this.#sync(known);
   }
 
-  async #sync(token: string): Promise<void> {
-    for (let round = 0; round < ROUNDS_MAX; round += 1) {
-      const checks = await this.#agent.readChecks(token).catch((error: unknown) => {
-        if (this.#isOnTest(token)) throw error;
+  /** An agent responds to another service's token with no checks, and not with an error. */
+  async #requireSight(token: string, known: string): Promise<void> {
+    const sees = async (one: string) => (await this.#agentFor(one).readChecks()).length > 0;
+    if (!(await sees(token)) && (await sees(known).catch(() => false))) {
+      throw lacksPermission(`service:write on ${this.#options.service.Name}`);
+    }
+  }
 
+  #agentFor(token: string): LocalAgent {
+    return new LocalAgent(this.#api, this.#options, token, this.#disposal.signal);
+  }
+
+  async #sync(token: string): Promise<void> {
+    const agent = this.#agentFor(token);
+    for (let round = 0; round < ROUNDS_MAX; round += 1) {
+      const checks = await agent.readChecks().catch((error: unknown) => {
         // The agent may come back with another address.
         this.nodeAddress = undefined;
         this.#report([]);
         throw error;
       });
-      if (!(await this.#repair(checks, token))) return;
+      if (!(await this.#repair(checks, agent))) return;
     }
   }
 
-  /** What a new token fails to see says nothing about the app, as long as the old one works. */
-  #isOnTest(token: string): boolean {
-    return token !== (this.#api.token ?? token);
-  }
-
   /** Makes the agent's state more like the wanted one. Returns whether it had to change any. */
-  async #repair(checks: readonly HealthCheck[], token: string): Promise<boolean> {
+  async #repair(checks: readonly HealthCheck[], agent: LocalAgent): Promise<boolean> {
     const { service, platform } = this.#options;
     const own = checks.find(({ CheckID }) => CheckID === runCheckId(service.ID));
-    if (own === undefined || this.#phase.is("new", "displaced")) {
-      if (!this.#isOnTest(token)) this.#report([]);
-      await this.#takeOver(own, token);
+    if (own === undefined || !this.#phase.is("holding")) {
+      this.#report([]);
+      await this.#takeOver(own, agent);
     }
     if (own !== undefined && own.Node !== this.node) {
       this.node = own.Node;
       this.nodeAddress = undefined;
     }
 
-    // An agent responds to another service's token with no checks, and not with an error.
-    const isBlind = own === undefined && this.#isOnTest(token);
-    if (!isBlind && this.node !== "") {
-      this.nodeAddress ??= await this.#agent.readNodeAddress(this.node, token);
-    }
-    if (!isBlind) await this.#followMaintenance(checks, token);
-    const stale = isBlind ? [] : this.#report(checks);
+    if (this.node !== "") this.nodeAddress ??= await agent.readNodeAddress(this.node);
+    await this.#followMaintenance(checks, agent);
+    const stale = this.#report(checks);
     const wanted = this.#registrant.wanted();
     if (wanted === undefined) {
-      if (own !== undefined) await this.#agent.deregister(token);
+      if (own !== undefined) await agent.deregister();
       return false;
     }
 
@@ -234,49 +243,47 @@ export class Registration implements Disposable {
     const { meta, probed } = wanted;
     const awaitsMaintenance = own === undefined && this.#file.state.maintenance !== undefined;
     const failure = wanted.failure ?? (awaitsMaintenance ? PLANNED_OUTPUTS.starting : undefined);
-    const options = this.#optionsFor(probed);
-    const probeCount = probeIdsOf(options).length;
-    const isProbeMissing = this.#probesAmong(checks, probed).length < probeCount;
+    const probeIds = probed?.probeIds ?? probeIdsOf(this.#options);
+    const isProbed = probeIds.length > 0;
+    const isProbeMissing = probeIds.some((id) => !checks.some(({ CheckID }) => CheckID === id));
     const mayUpdate = own !== undefined && (failure !== undefined || !isProbeMissing);
-    const isRenewalDue = probeCount === 0 && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
+    const isRenewalDue = !isProbed && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
     const isSame = own?.Status === (failure === undefined ? "passing" : "critical");
     if (mayUpdate && (!isSame || own.Output !== (failure ?? "") || isRenewalDue)) {
-      await this.#agent.updateProcessCheck(failure, token);
+      await agent.updateProcessCheck(failure);
       this.#renewedAt = platform.clock.now();
     }
-    for (const { CheckID } of stale) await this.#agent.deregisterCheck(CheckID, token);
+    for (const { CheckID } of stale) await agent.deregisterCheck(CheckID);
     this.#probed = probed;
 
-    const hasProbes = probed !== undefined && this.nodeAddress !== undefined;
+    const hasProbes = isProbed && probed !== undefined && this.nodeAddress !== undefined;
     const lacksProbe = hasProbes && isProbeMissing;
     const notes = own === undefined ? "" : (failure ?? "");
-    const parts = { meta, notes, hasProbes, nodeAddress: this.nodeAddress };
-    const identity = JSON.stringify([token, parts, probeCount]);
+    const parts = { meta, notes, isProbed, hasProbes, nodeAddress: this.nodeAddress };
+    const identity = JSON.stringify([agent.token, parts]);
     if (own !== undefined && !lacksProbe && stale.length === 0 && identity === this.#sent) {
       return false;
     }
 
     // A request that times out can still take effect. That of a token on test must not be repeated
     // with the old token, or a bad token file would register the instance every second.
-    if (!this.#isOnTest(token)) this.#sent = "";
-    this.#phase.enter("registered");
-    const isProven = probeCount === 0 || (hasProbes && probed.didProbesPass && !probed.end);
+    if (agent.token === (this.#api.token ?? agent.token)) this.#sent = "";
+    const isProven = !isProbed || (hasProbes && probed.didProbesPass && !probed.end);
     const isHealthy = failure === undefined && isProven;
-    await this.#agent.register(definitionOf(options, { ...parts, isHealthy }), token);
+    await agent.register(definitionOf(this.#options, { ...parts, isHealthy }));
     this.#sent = identity;
     return true;
   }
 
-  async #takeOver(own: HealthCheck | undefined, token: string): Promise<void> {
-    const { leftMeta, conflict } = await this.#agent.inspectId(own, token);
+  async #takeOver(own: HealthCheck | undefined, agent: LocalAgent): Promise<void> {
+    const { leftMeta, conflict } = await agent.inspectId(own);
     const isNew = this.#phase.is("new");
     if (conflict !== undefined) {
       if (!isNew) this.#phase.enter("displaced");
       throw new RunError(conflict);
     }
 
-    if (isNew) this.#phase.enter("claimed");
-    if (this.#phase.is("displaced")) this.#phase.enter("registered");
+    this.#phase.enter("holding");
     if (isNew && leftMeta !== undefined) this.#registrant.onLeftBehind(own?.Output ?? "", leftMeta);
   }
 
@@ -284,14 +291,14 @@ export class Registration implements Disposable {
    * Saves an operator's maintenance, which would otherwise end with the registration, and restores
    * it. If the agent still has the instance, but not its maintenance, an operator has ended that.
    */
-  async #followMaintenance(checks: readonly HealthCheck[], token: string): Promise<void> {
+  async #followMaintenance(checks: readonly HealthCheck[], agent: LocalAgent): Promise<void> {
     const saved = this.#file.state.maintenance;
     const id = SERVICE_MAINTENANCE_PREFIX + this.#options.service.ID;
     const isLost = checks.length === 0;
     let reason = isLost ? saved?.reason : checks.find(({ CheckID }) => CheckID === id)?.Notes;
     if (reason === undefined && saved?.isLost === true) {
       reason = saved.reason;
-      await this.#agent.enableMaintenance(reason, token);
+      await agent.enableMaintenance(reason);
       const command = `rollcall maint -disable -service=${this.#options.service.ID}`;
       this.#options.log(`The instance is still in maintenance. To end that, run: ${command}`);
     }
@@ -311,14 +318,13 @@ export class Registration implements Disposable {
   #report(checks: readonly HealthCheck[]): readonly HealthCheck[] {
     const { probed: run, isUnproven } = this.#registrant.wanted() ?? {};
     const isFresh = run !== undefined && (run === this.#probed || run.ageMs >= PROBE_FRESH_MS);
-    const probes = isFresh ? this.#probesAmong(checks, run) : [];
+    const probes = isFresh ? checks.filter(({ CheckID }) => run.probeIds.includes(CheckID)) : [];
     if (run !== undefined && this.#shouldDropProbe(run, probes)) {
-      run.isProbeDropped = true;
+      run.probeIds = [];
       probes.length = 0;
     } else if (run !== undefined) {
       const strictId = isUnproven ? ownProbeId(this.#options.service.ID) : undefined;
-      const expectedCount = probeIdsOf(this.#optionsFor(run)).length;
-      this.#registrant.onProbes(verdictOf(probes, expectedCount, strictId));
+      this.#registrant.onProbes(verdictOf(probes, run.probeIds.length, strictId));
     }
 
     const prefix = `${runCheckId(this.#options.service.ID)}:`;
@@ -334,15 +340,6 @@ export class Registration implements Disposable {
   #shouldDropProbe(run: AppRun, [probe]: readonly HealthCheck[]): boolean {
     const mayDrop = this.#options.probe === "listening" && run.hasCheckCommand && !run.hasPassed;
     return mayDrop && probe?.Status === "passing" && !probe.Output.startsWith(LISTENING_OUTPUT);
-  }
-
-  #optionsFor(run: AppRun | undefined): RunOptions {
-    return run?.isProbeDropped === true ? { ...this.#options, probe: undefined } : this.#options;
-  }
-
-  #probesAmong(checks: readonly HealthCheck[], run: AppRun | undefined): HealthCheck[] {
-    const ids = probeIdsOf(this.#optionsFor(run));
-    return checks.filter(({ CheckID }) => ids.includes(CheckID));
   }
 }
 

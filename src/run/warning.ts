@@ -7,10 +7,6 @@ export class Warning {
     this.#log = log;
   }
 
-  get isRaised(): boolean {
-    return this.#text !== undefined;
-  }
-
   raise(text: string): void {
     if (text !== this.#text) this.#log(`Warning: ${text}`);
     this.#text = text;

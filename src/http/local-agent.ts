@@ -120,6 +120,8 @@ export interface LocalAgent {
   servicesWithSameId(id: string): readonly LocalService[];
   /** Returns the checks whose IDs differ from this one at most in case. */
   checksWithSameId(id: string): readonly HealthCheck[];
+  /** Whether this is the process check of `rollcall run`, and the token has registered it. */
+  isWrapperToken(checkId: string, token: string): boolean;
   /**
    * Registers a service with its checks on this agent.
    *

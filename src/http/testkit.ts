@@ -119,6 +119,7 @@ export function fakeAgent(overrides: Partial<LocalAgent> = {}): FakeAgent {
     checksOfService: (id) => [...localChecks.values()].filter(({ ServiceID }) => ServiceID === id),
     servicesWithSameId: (id) => withSameId(localServices, id),
     checksWithSameId: (id) => withSameId(localChecks, id),
+    isWrapperToken: () => false,
     registerService: record("registerService"),
     deregisterService: record("deregisterService"),
     registerCheck: record("registerCheck"),

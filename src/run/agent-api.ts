@@ -55,7 +55,7 @@ function errorOf(status: number, body: string, needs: string): RunError {
 
   const text = TOKEN_PROBLEMS.get(reason) ?? `the agent responded with ${status}: ${body.trim()}`;
   const isTransient = TOKEN_PROBLEMS.has(reason) || status >= 500 || status === 429;
-  return new RunError(text, { isTransient });
+  return new RunError(text, { isTransient, isTokenUnknown: reason === "token-unknown" });
 }
 
 export const lacksPermission = (needs: string): RunError =>

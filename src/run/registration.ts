@@ -206,14 +206,22 @@ export class Registration implements Disposable {
   async #sync(token: string): Promise<void> {
     const agent = this.#agentFor(token);
     for (let round = 0; round < ROUNDS_MAX; round += 1) {
-      const checks = await agent.readChecks().catch((error: unknown) => {
+      const checks = await agent.readChecks().catch(async (error: unknown) => {
         // The agent may come back with another address.
         this.nodeAddress = undefined;
         this.#report([]);
+        if (error instanceof RunError && error.isTokenUnknown) await this.#sendCommandResult(agent);
         throw error;
       });
       if (!(await this.#repair(checks, agent))) return;
     }
+  }
+
+  /** A Rollcall agent accepts this even from a revoked token, which can't see the checks. */
+  async #sendCommandResult(agent: LocalAgent): Promise<void> {
+    const run = this.#registrant.wanted()?.probed;
+    if (run?.hasCheckCommand !== true || run.command.health === "unknown") return;
+    await agent.updateProcessCheck(run.command.reason).catch(() => {});
   }
 
   /** Makes the agent's state more like the wanted one. Returns whether it had to change any. */
@@ -222,6 +230,7 @@ export class Registration implements Disposable {
     const own = checks.find(({ CheckID }) => CheckID === runCheckId(service.ID));
     if (own === undefined || !this.#phase.is("holding")) {
       this.#report([]);
+      if (own === undefined) await this.#sendCommandResult(agent);
       await this.#takeOver(own, agent);
     }
     if (own !== undefined && own.Node !== this.node) {

@@ -104,10 +104,12 @@ export interface AppEnd {
 export class RunError extends Error {
   /** Whether the cause usually ends by itself, as with an agent that is restarting. */
   readonly isTransient: boolean;
+  readonly isTokenUnknown: boolean;
 
-  constructor(message: string, { isTransient = false } = {}) {
+  constructor(message: string, { isTransient = false, isTokenUnknown = false } = {}) {
     super(message);
     this.name = "RunError";
     this.isTransient = isTransient;
+    this.isTokenUnknown = isTokenUnknown;
   }
 }

@@ -2,9 +2,10 @@
  * Notices that the token of an instance under `rollcall run` has stopped working.
  *
  * Other services reveal a bad token with their next refused write. A wrapper with a bad token can't
- * write to its agent at all, so its instance would stay healthy and in sync, while it no longer
+ * change its registration, so its instance would stay healthy and in sync, while it no longer
  * receives settings or reports crashes.
  */
+import { hash } from "node:crypto";
 import type { PermissionSource } from "../../acl/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { isProcessCheck } from "../../model/index.ts";
@@ -18,6 +19,13 @@ type Context = RegistrationContext & { readonly permissions?: PermissionSource |
 
 const processChecksOf = ({ state }: Context): readonly CheckEntry[] =>
   [...state.checks.values()].filter(({ check }) => isProcessCheck(check));
+
+/** Whether this is a process check, and the token has registered it. */
+export function isWrapperToken(entry: CheckEntry | undefined, token: string): boolean {
+  if (entry === undefined || !isProcessCheck(entry.check) || token === "") return false;
+  // The time that it takes to compare hashes reveals nothing about the token.
+  return hash("sha256", token) === hash("sha256", entry.token);
+}
 
 /**
  * Marks the process check of each instance whose token seems to be denied, so that the sync writes

@@ -7,6 +7,7 @@ import { certificatesOf } from "../../tls/index.ts";
 import type { Departure } from "./departure.ts";
 import { waitForServiceChange } from "../local/local-state.ts";
 import type { Registrations } from "../local/registrations.ts";
+import { isWrapperToken } from "../local/wrapper-tokens.ts";
 import { describeSelf } from "../monitoring/self.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";
@@ -79,6 +80,7 @@ function registrationMethods({ platform }: Base, { state, services }: Registrati
     checksOfService: (id) => state.checksOfService(id).map(({ check }) => check),
     servicesWithSameId: (id) => state.servicesWithSameId(id),
     checksWithSameId: (id) => state.checksWithSameId(id).map(({ check }) => check),
+    isWrapperToken: (id, token) => isWrapperToken(state.checks.get(id), token),
 
     registerService: (definition, { source, ...options }) =>
       services.registerService(definition, { ...options, origin: originOf(source) }),

@@ -9,8 +9,9 @@ import {
   requireChoices,
   type ResolvedToken,
 } from "../../acl/index.ts";
-import { RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { goQuote } from "../../encoding/go/index.ts";
+import { isLoopbackHost } from "../../http-client/index.ts";
 import {
   checksOfService,
   COMMAND_BYTES_MAX,
@@ -25,6 +26,7 @@ import {
 } from "../../model/index.ts";
 import type { LocalService } from "../local-agent.ts";
 import { callerOf } from "../permission.ts";
+import { givenTokenOf } from "../query-options.ts";
 import type { HttpRequest } from "../request.ts";
 
 export function canReadCheck({ authorizer }: ResolvedToken, check: HealthCheck): boolean {
@@ -118,6 +120,32 @@ export async function authorizeCheckChange(request: HttpRequest, id: string): Pr
     throw unknownRecord("check", id);
   }
   if (permissions !== undefined) requireCheckWrites(request, caller, id);
+}
+
+/**
+ * Requires the permissions to set a check's status. A wrapper of `rollcall run` may still report
+ * its app's health after its token was revoked, just as the agent's probes keep running. Otherwise
+ * a sick app would stay in lookups. A thief of that token gains nothing from another machine.
+ */
+export async function authorizeCheckUpdate(request: HttpRequest, id: string): Promise<void> {
+  try {
+    await authorizeCheckChange(request, id);
+  } catch (error) {
+    const reason = reasonOf(error);
+    const isRevoked = reason === "token-unknown" || reason === "permission-denied";
+    const isWrapper = isRevoked && request.context.agent.isWrapperToken(id, givenTokenOf(request));
+    if (!isWrapper || !(await isFromMachineOf(request, id))) throw error;
+  }
+}
+
+/** Whether a request comes from the agent's machine, or from the address of a check's instance. */
+async function isFromMachineOf({ peerHost, context }: HttpRequest, id: string): Promise<boolean> {
+  const { agent, platform } = context;
+  const serviceId = agent.checksWithSameId(id)[0]?.ServiceID ?? "";
+  const own = platform.network.interfaces().map(({ address }) => address);
+  // The peer of a Unix socket has no address.
+  const isKnown = ["", agent.services().get(serviceId)?.service.Address, ...own].includes(peerHost);
+  return isKnown || (await isLoopbackHost(platform.network, peerHost));
 }
 
 function unknownRecord(kind: "service" | "check", id: string): RollcallError {

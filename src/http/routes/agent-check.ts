@@ -18,7 +18,12 @@ import { badRequest, jsonBodyReader, type HttpRequest } from "../request.ts";
 import { checkWithNonNullTags } from "../response-records.ts";
 import { EMPTY_RESPONSE, jsonBody, respond, type HttpResponse } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS, type Route } from "../route.ts";
-import { authorizeCheck, authorizeCheckChange, canReadCheck } from "./agent-access.ts";
+import {
+  authorizeCheck,
+  authorizeCheckChange,
+  authorizeCheckUpdate,
+  canReadCheck,
+} from "./agent-access.ts";
 
 const CHECKS = map(HealthCheck);
 const checksBody = jsonBody(CHECKS);
@@ -90,7 +95,7 @@ async function deregister(request: HttpRequest): Promise<HttpResponse> {
 async function updateStatus(request: HttpRequest): Promise<HttpResponse> {
   const { Status, Output } = await readUpdate(request);
   if (!isStatus(Status)) throw badRequest(`Invalid check status: '${Status}'`);
-  await authorizeCheckChange(request, request.pathParameter);
+  await authorizeCheckUpdate(request, request.pathParameter);
   await request.context.agent.updateTtl(request.pathParameter, Status, Output, tokenOf(request));
   return EMPTY_RESPONSE;
 }

@@ -4,7 +4,10 @@
  * @module-tag ci
  */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { accessorOf, startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
+import { httpClient } from "../harness/http-client.ts";
+import { accessorOf, secretOf, startOrdersCluster, type OrdersCluster } from "./orders-cluster.ts";
+
+type Checks = Record<string, { Status: string }>;
 
 function startDatabase(cluster: OrdersCluster, command = () => 0) {
   cluster.clients[0]!.platform.processes.register("/bin/sh", command);
@@ -69,6 +72,57 @@ test("a failing check command takes the app out of lookups", async () => {
   }
 });
 
+test.each<[string, (cluster: OrdersCluster) => Promise<unknown>]>([
+  ["is deleted", (cluster) => cluster.request("DELETE", `acl/token/${accessorOf(1)}`)],
+  ["has lost its permission", (cluster) => cluster.revoke("service")],
+])("a failing check command takes the app out of lookups if the token %s", async (_, revoke) => {
+  await using cluster = await startOrdersCluster();
+  let exitCode = 0;
+  startDatabase(cluster, () => exitCode);
+  await cluster.clock.run(5000);
+  await revoke(cluster);
+  await cluster.clock.run(5000);
+  const status = async () => {
+    const checks = JSON.parse(await cluster.requestClient("GET", "agent/checks")) as Checks;
+    return checks["orders-8001:run"]?.Status;
+  };
+
+  exitCode = 1;
+  await cluster.clock.run(3000);
+  expect(await status()).toBe("critical");
+  exitCode = 0;
+  await cluster.clock.run(3000);
+  expect([await status(), await cluster.passingPorts()]).toEqual(["passing", [8001]]);
+
+  exitCode = 1;
+  await cluster.clock.run(20_000);
+  expect(await cluster.passingPorts()).toEqual([]);
+});
+
+test("a deleted token can update only its own process check, from the app's machine", async () => {
+  await using cluster = await startOrdersCluster();
+  const { host } = cluster.clients[0]!;
+  startDatabase(cluster);
+  await cluster.clock.run(5000);
+  for (const number of [1, 2]) await cluster.request("DELETE", `acl/token/${accessorOf(number)}`);
+  await cluster.clock.run(5000);
+
+  async function send(from: string, token: string, action: string) {
+    const call = { host, method: "PUT", path: `/v1/agent/check/${action}`, timeoutMs: 5000 };
+    const content = { headers: { "X-Consul-Token": token }, body: '{"Status":"critical"}' };
+    const sending = httpClient(cluster.world, from)({ ...call, ...content });
+    return (await cluster.clock.until(sending))?.status;
+  }
+  expect([
+    await send("10.0.9.2", secretOf(1), "update/orders-8001:run"),
+    await send(host, secretOf(2), "update/orders-8001:run"),
+    await send(host, "", "update/orders-8001:run"),
+    await send(host, secretOf(1), "update/orders-8001:run:probe"),
+    await send(host, secretOf(1), "deregister/orders-8001:run"),
+    await send(host, secretOf(1), "update/orders-8001:run"),
+  ]).toEqual([403, 403, 403, 403, 403, 200]);
+});
+
 test.each([
   ["-check=tcp", "-check=tcp", () => {}],
   ["a socket that the agent can't see", "-check=", hideSockets],
@@ -97,4 +151,14 @@ test("a check command and a TTL replace a probe that can't see the socket, witho
   wrapper.kill();
   await cluster.clock.run(31_000);
   expect(await cluster.passingPorts()).toEqual([]);
+});
+
+test("an app whose probe a check command has replaced outlasts its token", async () => {
+  await using cluster = await startOrdersCluster();
+  hideSockets(cluster);
+  startDatabase(cluster);
+  await cluster.clock.run(5000);
+  await cluster.request("DELETE", `acl/token/${accessorOf(1)}`);
+  await cluster.clock.run(60_000);
+  expect(await cluster.passingPorts()).toEqual([8001]);
 });

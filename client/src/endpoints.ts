@@ -5417,8 +5417,6 @@ export interface PurgeStatus {
   readonly Servers: readonly ServerPurge[] | null;
   /** The number of matching keys that exist. A purge doesn't erase current values. */
   readonly CurrentKeyCount: number;
-  /** The names of servers that recently left the cluster or were removed from it. They only purge if they join again. */
-  readonly FormerServers: readonly string[] | null;
   /** The other known datacenters. Each one that has a replicated copy of the keys needs its own purge. */
   readonly OtherDatacenters: readonly string[] | null;
 }
@@ -5708,7 +5706,7 @@ export interface ServerHealth {
 export interface ServerPurge {
   /** The server's node name, or its ID if the name is unknown. */
   readonly Name: string;
-  /** `purged` if the server has erased the values, `purging` if it's still working, or `failed` if it's unreachable or has reported an error. A server that has failed keeps trying. */
+  /** `purged` if the server has erased the values, `purging` if it's still working, or `failed` if it's unreachable, has left the cluster, or has reported an error. A server that has failed purges once it can. */
   readonly Status: string;
   /** Why the server has failed. Empty otherwise. */
   readonly Error: string;

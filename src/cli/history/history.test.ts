@@ -173,14 +173,14 @@ test.each([
 });
 
 test.each([
-  [[], 0, ""],
-  [["s2"], 1, "Not purged: s2."],
-])("beside older servers, a purge deletes the history: %j", async (Missing, exitCode, error) => {
+  [[], "The Raft logs still have past values. Server s2 doesn't"],
+  [["s2"], "Not purged: s2."],
+])("beside older servers, a purge only deletes the history: %j", async (Missing, error) => {
   const refusal = { status: 500, body: "Server s2 doesn't support purging keys" };
   const responses = [page({ Purged: ["s1"], Missing }), refusal];
   expect(await runScripted({ args: ["history", "purge"], responses })).toMatchObject({
-    exitCode,
-    stdout: `Purged the history on s1\nThe Raft logs still have past values. ${refusal.body}\n`,
+    exitCode: 1,
+    stdout: "Purged the history on s1\n",
     stderr: expect.stringContaining(error),
   });
 });

@@ -83,18 +83,17 @@ async function purgeEverything(context: CommandContext, api: ApiClient): Promise
   // Purging all keys erases the logs, which have the past values of all other records too.
   const erasing = purgeKeys(context, api, { key: "", recurse: true });
   const status = await prefixErrors(ERROR_PREFIX, erasing);
-  // Beside older servers, deleting the history is all that a purge can do.
-  const isSkipped = typeof status === "string";
-  context.stdout(
-    isSkipped ? `The Raft logs still have past values. ${status}\n` : describeCopies(status),
-  );
+  if (typeof status !== "string") context.stdout(describeCopies(status));
   if (Missing?.length) {
     throw new Failure(
       `Error! Not purged: ${Missing.join(", ")}. Run the command again once these servers ` +
         "are reachable.",
     );
   }
-  if (!isSkipped) requirePurged(status);
+  if (typeof status === "string") {
+    throw new Failure(`Error! The Raft logs still have past values. ${status}`);
+  }
+  requirePurged(status);
   return 0;
 }
 
@@ -148,16 +147,16 @@ function describeCurrent(target: Target, count: number): string {
   return `${subject} a value, which a purge doesn't erase.\n`;
 }
 
-function describeCopies({ Servers, FormerServers, OtherDatacenters }: PurgeStatus): string {
+function describeCopies({ Servers, OtherDatacenters }: PurgeStatus): string {
   const files = (Servers ?? []).flatMap(({ Name, Copies }) =>
     (Copies ?? []).map((copy) => (copy.startsWith("s3://") ? copy : `${Name}: ${copy}`)),
   );
   const lines = [
     ...new Set(files),
-    ...(FormerServers ?? []).map((name) => `${name}: its data directory, until it joins again`),
     ...(OtherDatacenters ?? []).map(
       (name) => `datacenter ${name}, if it has a replicated copy: purge with -datacenter=${name}`,
     ),
+    "other keys that have or had the same values, for example after a copy or a move",
     "snapshots and exports that you saved, and settings that apps saved",
   ];
   return `These may still have the values:\n${lines.map((line) => `  ${printable(line)}\n`).join("")}`;

@@ -403,6 +403,10 @@ test("refuses a request before a gap, or in one", { tags: "ci" }, async () => {
   await own.snapshot.restore(new Uint8Array(archive));
   await expect(undo(index, {}, own)).rejects.toMatchObject({ reason: "gap" });
   const next = await deleteKeys();
+  const purged = { Servers: [{ Name: "node-1", Status: "purged" }] };
+  expect(await own.history.purgeKey("a/", { recurse: true })).toMatchObject(purged);
+  expect(await own.history.purgeStatus("a/", { recurse: true })).toMatchObject(purged);
+  await expect(own.history.purgeStatus("a/")).rejects.toThrow("no purge");
   expect(await own.history.purge()).toMatchObject({ Purged: ["node-1"] });
   await expect(undo(next, {}, own)).rejects.toMatchObject({ reason: "gap" });
 });

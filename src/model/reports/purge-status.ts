@@ -5,7 +5,7 @@ export const ServerPurge = struct("ServerPurge", {
   Name: text({ description: "The server's node name, or its ID if the name is unknown." }),
   Status: text<"purged" | "purging" | "failed">({
     description:
-      "`purged` if the server has erased the values, `purging` if it's still working, or `failed` if it's unreachable or has reported an error. A server that has failed keeps trying.",
+      "`purged` if the server has erased the values, `purging` if it's still working, or `failed` if it's unreachable, has left the cluster, or has reported an error. A server that has failed purges once it can.",
   }),
   Error: text({ description: "Why the server has failed. Empty otherwise." }),
   Copies: list(text(), {
@@ -24,10 +24,6 @@ export const PurgeStatus = struct("PurgeStatus", {
   }),
   CurrentKeyCount: int({
     description: "The number of matching keys that exist. A purge doesn't erase current values.",
-  }),
-  FormerServers: list(text(), {
-    description:
-      "The names of servers that recently left the cluster or were removed from it. They only purge if they join again.",
   }),
   OtherDatacenters: list(text(), {
     description:

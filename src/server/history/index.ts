@@ -9,6 +9,7 @@ export type { Journal } from "./journal.ts";
 export {
   findPurge,
   isPurgeCommand,
+  keepOwnPurges,
   purgeCommand,
   type PurgeRecord,
   type PurgeTarget,

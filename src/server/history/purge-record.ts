@@ -7,7 +7,7 @@
  */
 import { createHash } from "node:crypto";
 import { SYSTEM_METADATA, type Command, type SystemMetadataEntry } from "../../model/index.ts";
-import { systemMetadataCommand, type ReadView } from "../state/index.ts";
+import { ReadView, systemMetadataCommand, type Tables } from "../state/index.ts";
 
 export interface PurgeTarget {
   readonly Key: string;
@@ -51,6 +51,21 @@ export const listPurges = (view: ReadView): PurgeRecord[] =>
 /** Returns the latest purge of exactly this key or prefix. */
 export const findPurge = (view: ReadView, target: PurgeTarget): PurgeRecord | undefined =>
   view.systemMetadataWithPrefix(keyOf(target)).map(decode)[0];
+
+/**
+ * Replaces the purges in the tables of a backup with the cluster's own. A purge concerns the files
+ * of a cluster's servers, which a restore doesn't replace, and its index only fits that cluster.
+ *
+ * @returns whether the tables may have changed
+ */
+export function keepOwnPurges(backup: Tables, own: Tables): boolean {
+  const entriesOf = (tables: Tables) =>
+    new ReadView(tables).systemMetadataWithPrefix(SYSTEM_METADATA.purgePrefix);
+  const [dropped, kept] = [entriesOf(backup), entriesOf(own)];
+  for (const { Key } of dropped) backup.systemMetadata.remove(Key);
+  for (const entry of kept) backup.systemMetadata.put(entry);
+  return dropped.length + kept.length > 0;
+}
 
 /** Returns whether a purge erases the value that a key had before a change at a Raft index. */
 export const isErasedBy = (purge: PurgeRecord, key: string, index: number): boolean =>

@@ -17,8 +17,8 @@
  * Fault model:
  *
  * - Weakest token. A purge and its status need `acl:write`, a permission whose snapshots already
- *   reveal all values. A token that may only write a key can't destroy the evidence of its
- *   changes. The changes and their authors stay in the history in any case.
+ *   reveal all values. A token that may only write a key can't destroy the evidence of its changes.
+ *   The changes and their authors stay in the history in any case.
  * - Loud caller. One round runs at a time, and covers all records that have arrived, so each server
  *   takes one snapshot at a time however many purges there are. Writes don't wait for a round. A
  *   follower that lags behind the purge needs a snapshot, because no trailing entries stay.
@@ -27,9 +27,8 @@
  *   crash or an error. A server that was down finds the record in the log or in a snapshot.
  * - Older servers. They store the record and ignore it, so a feature gate refuses a purge beside
  *   them. One that joins later gets a snapshot without the value, and purges after its upgrade.
- * - Restore. The records become those of the backup. A server that has missed both a purge and a
- *   later restore never sees that purge, but the caller was never told that it has purged. Records
- *   from another cluster's backup erase the earlier values of the same keys here too.
+ * - Restore. The leader replaces the records of the backup with those of the cluster. So a server
+ *   that has missed a purge still finds it, and another cluster's purges erase nothing here.
  */
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";

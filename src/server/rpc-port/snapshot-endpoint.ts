@@ -29,6 +29,7 @@ import { decodeArchive, writeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, encodeSnapshot, type SnapshotContent } from "../state/index.ts";
 import { encodePeers, type SnapshotMetaJson } from "../../raft/wire/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
+import { keepOwnPurges } from "../history/index.ts";
 import { usesOwnState } from "../routing/condition-guard.ts";
 import { dirname, join } from "node:path";
 import type { Duplex } from "node:stream";
@@ -159,7 +160,10 @@ export class ServerSnapshots implements Snapshots {
     const { meta, content } = await decodeArchive(archive, decode, spool, this.#options.clock);
     this.#options.requireRestorable(content);
     const { Index: index } = meta;
-    await consensus.restore(spool.slices(), index, () => install(content));
+    const slices = keepOwnPurges(content.tables, this.#options.content().tables)
+      ? paced(encodeSnapshot(content), scheduler, "snapshots")
+      : spool.slices();
+    await consensus.restore(slices, index, () => install(content));
     logger.info("restored user snapshot", { index });
     await consensus.barrier();
     await onRestored();

@@ -59,8 +59,7 @@ async function reportPurge(
   const { config, lookup, pool, self } = setup;
   const purge = findPurge(store.view(), target);
   if (purge === undefined) {
-    const text = "There is no purge of this key or prefix. Restoring a snapshot can remove one";
-    throw new RollcallError("request/not-found", text);
+    throw new RollcallError("request/not-found", "There is no purge of this key or prefix");
   }
 
   const id = { ID: purge.ID, Index: purge.index, WallMs: purge.WallMs };
@@ -79,15 +78,16 @@ async function reportPurge(
     ...unknown.map(async (member) => failure(member.id, "it is not in the member list")),
   ]);
 
-  const former = pool
-    .members()
-    .flatMap((member) => (member.status === "left" && knownServer(member)) || [])
-    .filter(({ datacenter }) => datacenter === config.datacenter);
+  // A server that has left still has its files, until the operator says that it is gone for good.
+  for (const member of pool.members()) {
+    if (member.status !== "left" || knownServer(member)?.datacenter !== config.datacenter) continue;
+    const reason = `it has left the cluster. If it won't return, delete its data directory and backups, and run: rollcall force-leave -prune ${member.name}`;
+    Servers.push(failure(member.name, reason));
+  }
   return {
     Index: purge.index,
     Servers: Servers.toSorted((a, b) => (a.Name < b.Name ? -1 : 1)),
     CurrentKeyCount: countKeys(store, purge),
-    FormerServers: former.map(({ name }) => name).toSorted(),
     OtherDatacenters: wan.datacenters.names.filter((name) => name !== config.datacenter),
   };
 }
@@ -136,9 +136,12 @@ async function listCopies({ platform, config }: ServerSetup, purge: PurgeId): Pr
     );
 
   const { path, s3 } = config.backup;
-  const listDirectory = async (): Promise<string[]> =>
+  // `secure init` puts the backups there, and they stay when the operator chooses another place.
+  const usual = config.devMode ? [] : [join(config.dataDir, "backups")];
+  const directories = new Set([...usual, ...(path === "" ? [] : [join(path, ".")])]);
+  const listDirectory = async (directory: string): Promise<string[]> =>
     // A backup that is being written, or that a crash has interrupted, has a longer name.
-    (await namesIn(path)).filter((name) =>
+    (await namesIn(directory)).filter((name) =>
       isEarlier(parseBackupName(name.replace(/\.[^.]*\.tmp$/, ""))),
     );
   const listBucket = async (): Promise<string[]> => {
@@ -151,7 +154,7 @@ async function listCopies({ platform, config }: ServerSetup, purge: PurgeId): Pr
     (await namesIn(raftDir)).filter((name) => name === BACKUP_NAME);
 
   const lists = await Promise.all([
-    path === "" ? [] : listIn(path, listDirectory),
+    ...[...directories].map((directory) => listIn(directory, () => listDirectory(directory))),
     s3 === "" ? [] : listIn(s3, listBucket),
     config.devMode ? [] : listIn(raftDir, listImported),
   ]);

@@ -104,7 +104,7 @@ test("only the listed backups have the value, also on a server that was down", a
   expect(found.filter((line) => !line.includes("/backups/"))).toEqual([
     `${down.name}: /data/raft/consul-backup/raft.db`,
   ]);
-  expect(found.length).toBeGreaterThan(1);
+  for (const { name } of world.servers) expect(found.join()).toContain(`${name}: /data/backups/`);
 
   const second = await run(down, "history purge app/password");
   expect(second.stdout).toContain("Success! Purged the past values of app/password on s1, s2, s3");
@@ -167,7 +167,7 @@ test("without a key, the purge also erases the values of other records from the 
   expect(findFiles(server)).toEqual([]);
 });
 
-test("a server that has left is named, and purges when it joins again", async () => {
+test("a server that has left fails the purge, and purges when it joins again", async () => {
   await using world = await start("s1 s2 s3");
   const leader = await world.leader();
   const [gone = leader] = world.servers.filter((one) => one !== leader);
@@ -175,13 +175,81 @@ test("a server that has left is named, and purges when it joins again", async ()
   await world.clock.run(2000);
   await world.clock.until(gone.leave());
   await world.clock.run(10_000);
-  const { stdout } = await run(leader, "history purge password");
-  expect(stdout).toContain(`${gone.name}: its data directory, until it joins again`);
+  const { exitCode, stderr } = await run(leader, "history purge password");
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining(`${gone.name}: it has left`)]);
   expect(findFiles(gone)).not.toEqual([]);
 
   await world.clock.until(gone.startOrThrow());
   await world.clock.run(20_000);
   expect(findFiles(gone)).toEqual([]);
+});
+
+test("a server that was removed fails the purge until it is pruned", async () => {
+  await using world = await start("s1 s2 s3");
+  const leader = await world.leader();
+  const [gone = leader] = world.servers.filter((one) => one !== leader);
+  await write(leader, "password", SECRET, "new");
+  await world.clock.run(2000);
+  gone.crash();
+  await world.clock.run(15_000);
+  await run(leader, `force-leave ${gone.name}`);
+  await world.clock.run(5000);
+  expect(await leader.json("GET /v1/status/peers")).toHaveLength(2);
+  const { exitCode, stderr } = await run(leader, "history purge password");
+  const advice = `force-leave -prune ${gone.name}`;
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining(advice)]);
+
+  await run(leader, advice);
+  await world.clock.run(5000);
+  expect(await run(leader, "history purge password")).toMatchObject({ exitCode: 0 });
+});
+
+test("a server that misses a purge and the restore of an older backup still purges", async () => {
+  await using world = await start("s1 s2 s3", KEEPS_SERVERS);
+  const leader = await world.leader();
+  const [down = leader] = world.servers.filter((one) => one !== leader);
+  await run(leader, "snapshot save /old.snap");
+  await write(leader, "password", SECRET, "new");
+  await world.clock.run(2000);
+  down.crash();
+  expect(await run(leader, "history purge password")).toMatchObject({ exitCode: 1 });
+  expect(await run(leader, "snapshot restore /old.snap")).toMatchObject({ exitCode: 0 });
+  expect(findFiles(down)).not.toEqual([]);
+
+  await world.clock.until(down.startOrThrow());
+  await world.clock.run(15_000);
+  expect(world.servers.flatMap((server) => findFiles(server))).toEqual([]);
+});
+
+test("the purges in another cluster's backup erase nothing here", async () => {
+  await using other = await start("s1", "", "other");
+  const [source] = other.servers as [SimAgent];
+  for (let count = 0; count < 20; count += 1) await write(source, "color", `${count}`);
+  await run(source, "history purge color");
+  await run(source, "snapshot save /other.snap");
+
+  await using world = await start("s1");
+  const [server] = world.servers as [SimAgent];
+  await write(server, "color", "red", "blue");
+  await server.disk.replace("/other.snap", source.disk.peek("/other.snap"));
+  expect(await run(server, "snapshot restore /other.snap")).toMatchObject({ exitCode: 0 });
+  await world.clock.run(2000);
+  expect(await readChanges(server)).toEqual(["color red"]);
+
+  await world.restart(server);
+  await world.leader();
+  await world.clock.run(3000);
+  expect(await readChanges(server)).toEqual(["color red"]);
+  expect((await run(server, "kv get color")).stdout).toBe("19\n");
+});
+
+test("backups in the data directory are listed after the backups have moved", async () => {
+  await using world = await start("s1", `backup { path = "/elsewhere" }`);
+  const [server] = world.servers as [SimAgent];
+  const path = "/data/backups/dc1-20200101T000000Z-1-3f2a9c1b.snap";
+  await server.disk.makeDirectory("/data/backups");
+  await server.disk.replace(path, Buffer.from(SECRET));
+  expect((await run(server, "history purge password")).stdout).toContain(`s1: ${path}\n`);
 });
 
 test("a follower that lags keeps the writes that arrive during a purge", async () => {
@@ -316,7 +384,7 @@ test("a backup from after a purge restores, and the purge stays complete", async
   expect(findFiles(server)).toEqual(["/before.snap"]);
 
   expect(await run(server, "snapshot restore /before.snap")).toMatchObject({ exitCode: 0 });
-  expect((await server.call("GET /v1/history/purge?key=password")).status).toBe(404);
+  expect((await server.call("GET /v1/history/purge?key=password")).body).toContain('"purged"');
   expect(await run(server, "snapshot restore /after.snap")).toMatchObject({ exitCode: 0 });
   expect(await run(server, "history purge password")).toMatchObject({ exitCode: 0 });
   expect(findFiles(server)).toEqual(["/before.snap"]);

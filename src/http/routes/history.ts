@@ -111,7 +111,7 @@ const purgeKeys =
     const { query, context } = request;
     const [Key, Recurse] = [query.get("key"), query.has("recurse")];
     if (!query.has("key") || (Key === "" && !Recurse)) throw badRequest("Missing key name");
-    if (Recurse && !["", "true"].includes(query.get("recurse"))) {
+    if (Recurse && !["", "1", "true"].includes(query.get("recurse"))) {
       throw badRequest("Invalid recurse: omit it to purge a single key");
     }
     const args = { Datacenter: query.get("dc"), Token: tokenOf(request), Key, Recurse };

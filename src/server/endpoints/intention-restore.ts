@@ -21,6 +21,13 @@ const idsOf = (entry: ConfigEntry): readonly string[] =>
     : [];
 
 /**
+ * Servers generate IDs in lower case. Consul's index ignores case and ours does not, so another
+ * spelling of a used ID would make the servers apply later writes by that ID differently.
+ */
+const faultOfId = (id: string): string | undefined =>
+  validateUuid(id) ?? (id === foldCase(id) ? undefined : "an ID must be in lower case");
+
+/**
  * Validates an earlier version of an entry, and returns it as servers store it.
  *
  * @throws {RollcallError} `request/refused`
@@ -33,8 +40,8 @@ export function restorable(given: ConfigEntry): ConfigEntry {
   normalizeConfigEntry({ ...entry, Sources });
   const fault =
     validateEntry(entry, "by ID") ??
-    ids.map((id) => validateUuid(id)).find(Boolean) ??
-    (new Set(ids.map(foldCase)).size < ids.length ? "two intentions have the same ID" : undefined);
+    ids.map(faultOfId).find(Boolean) ??
+    (new Set(ids).size < ids.length ? "two intentions have the same ID" : undefined);
   if (fault !== undefined) throw refused(`Invalid restore: ${fault}`);
   return entry;
 }

@@ -122,6 +122,9 @@ test("restores an intention with its ID, metadata and times", async () => {
   expect((await lab.send(restore, body.replace('"db"', '"other"'))).body).toContain(
     "another destination has the ID",
   );
+  // Consul's index ignores the case of IDs, so its servers would lose sight of the first intention.
+  const twin = body.replace('"db"', '"other"').replace(ID, ID.toUpperCase());
+  expect((await lab.send(restore, twin)).body).toContain("lower case");
 });
 
 test("records a prepared query without its token, and recreates it under its ID", async () => {
@@ -142,6 +145,23 @@ test("records a prepared query without its token, and recreates it under its ID"
   expect((await lab.send(`PUT query/${ID}?cas=0`, query)).status).toBe(200);
   expect((await lab.send(`PUT query/${ID}?cas=0`, query)).status).toBe(409);
   expect(await lab.call(`GET query/${ID}`)).toMatchObject([query]);
+});
+
+test("only the owner of a deleted query can take its ID, which callers may still use", async () => {
+  const ownerOf = (name: string) => lab.tokenWith(name, `query "${name}" { policy = "write" }`);
+  const [owner, other] = [await ownerOf("orders"), await ownerOf("other")];
+  const queryOf = (Name: string) => ({ Name, Service: { Service: Name } });
+  const { ID } = await lab.call("POST query", queryOf("orders"), owner);
+  await lab.send(`DELETE query/${ID}`, undefined, owner);
+  await lab.send(`DELETE query/${(await lab.call("POST query", queryOf("other"))).ID}`);
+
+  const restore = async (id: string, name: string, token: string) =>
+    (await lab.send(`PUT query/${id}?cas=0`, queryOf(name), token)).status;
+  const unknownId = "22222222-2222-4222-8222-222222222222";
+  expect(await restore(ID, "other", other)).toBe(403);
+  expect(await restore(unknownId, "other", other)).toBe(403);
+  expect(await restore(ID, "orders", owner)).toBe(200);
+  expect(await restore(unknownId, "other", ROOT)).toBe(200);
 });
 
 test("a new or edited policy reveals no old value of any kind, but a new token of an old policy does", async () => {

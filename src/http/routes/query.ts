@@ -291,7 +291,8 @@ export const queryRoutes = [
       },
       PUT: {
         summary: "Update a prepared query",
-        description: "With `cas=0`, recreates a deleted query under its ID.",
+        description:
+          "With `cas=0`, recreates a deleted query under its ID. This requires `query:write` for the name that the history has for that ID, or else for the ID itself.",
         permission: "by-server",
         query: { ...DC_PARAMETERS, ...CAS_PARAMETERS },
         requestBody: { description: "The query, without an ID", schema: PreparedQuery },

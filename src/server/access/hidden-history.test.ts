@@ -329,10 +329,9 @@ async function startServer(seed: number, policy: Policy, oracle: Oracle) {
         const page = await get(`history?${parameters}&before=${before}`, token);
         before = page.status === 200 ? (JSON.parse(page.body) as { Next: string }).Next : "";
         // The one exception: the number of hidden keys in a request that the token sees a part of.
-        pages.push({
-          ...page,
-          body: page.body.replace(/\{"Index":\d+,"Reason":"permission"[^}]*\}/, ""),
-        });
+        const hiddenCount = /\{"Index":\d+,"Reason":"permission","Prefix":"",[^}]*\}/;
+        const isExempt = parameters.includes("request=") && !page.body.includes('"Changes":[]');
+        pages.push(isExempt ? { ...page, body: page.body.replace(hiddenCount, "") } : page);
       }
       return pages;
     },

@@ -12,7 +12,7 @@ import { pastAccessOf } from "../access/index.ts";
 import { SUMMARIZED, type History } from "../history/index.ts";
 import { expiryOf, indexRow, isOmission, type RecordedChange } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import type { Handler, HandlerContext } from "./handler.ts";
+import type { EndpointContext, Handler } from "./handler.ts";
 import { CHANGES_PER_STEP, readPage, type Pause } from "./history-page.ts";
 
 const waitForChange = oncePer((history: History) =>
@@ -119,6 +119,28 @@ async function readVersions(
   return [...versions.values()].slice(0, maxVersions);
 }
 
+/** Returns the newest change of the prepared query with this ID. */
+export function findLastQueryChange(
+  context: EndpointContext,
+  caller: ResolvedToken,
+  id: string,
+): Promise<RecordedChange | undefined> {
+  const journal = context.history.journals.find(({ kinds }) => kinds.includes("query"));
+  const range = { afterIndex: 0, throughIndex: context.store.lastIndex };
+  const isWanted = ({ Kind, details }: RecordedChange) =>
+    Kind === "query" && details.ServiceID === id;
+  return inTurn(context, caller, undefined, async (pause) => {
+    for await (const { entries } of journal?.read(range) ?? []) {
+      for (const { changes } of entries) {
+        const found = [...changes].find(isWanted);
+        if (found !== undefined) return found;
+      }
+      await pause();
+    }
+    return undefined;
+  });
+}
+
 /** The scans of each token. */
 const scansOf = oncePer(() => new SerialQueues());
 
@@ -127,7 +149,7 @@ const scansOf = oncePer(() => new SerialQueues());
  * and gives all tokens equal time. Repeats the scan if the history was deleted meanwhile.
  */
 function inTurn<T>(
-  { history, platform }: HandlerContext,
+  { history, platform }: EndpointContext,
   caller: ResolvedToken | undefined,
   signal: AbortSignal | undefined,
   scan: (pause: Pause) => Promise<T>,

@@ -11,7 +11,6 @@ import {
   foldCase,
   requireLocalScope,
   validateMetadata,
-  validateUuid,
   validateUuidPrefix,
   type CheckServiceNode,
   type HealthCheck,
@@ -43,6 +42,7 @@ import { APPLY_FAILED, metaOf, valueOf, type EndpointContext, type Handlers } fr
 import { joinInstances } from "./instance-join.ts";
 import { sortByDistance } from "./list-options.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
+import { isRestore, requireOwnId, requireRestorable } from "./query-restore.ts";
 import { longReadsOf } from "./long-reads.ts";
 
 type ServiceQuery = PreparedQuery["Service"];
@@ -68,13 +68,14 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
     const { ID } = args.Query;
     const authorized = context.store.view().preparedQuery(ID);
     // The state machine would apply an update after a deletion, and so restore the query.
-    return afterOtherWrites(context, `query ${foldCase(ID)}`, () => {
+    return afterOtherWrites(context, `query ${foldCase(ID)}`, async () => {
       const known = context.store.view().preparedQuery(ID);
       if (caller !== undefined && known !== undefined && known !== authorized && hasName(known)) {
         requireAccessToStored(caller, "query", known.Name, "write");
       }
       if (args.isConditional) requireIndex("query", known, args.Query);
-      return write(context, args);
+      if (caller !== undefined && isRestore(args)) await requireOwnId(context, caller, ID);
+      return await write(context, args);
     });
   },
   "PreparedQuery.Get": queryHandler(({ QueryID }) => {
@@ -122,13 +123,13 @@ export const preparedQueryHandlers: Handlers<"PreparedQuery"> = {
  */
 async function write(
   context: EndpointContext,
-  { Op, Query: given, isConditional }: Methods["PreparedQuery.Apply"]["args"],
+  args: Methods["PreparedQuery.Apply"]["args"],
 ): Promise<string> {
+  const { Op, Query: given } = args;
   if (Op === "create" && given.ID !== "") {
     throw refused("ID must be empty when creating a new prepared query");
   }
-  const isRestore = Op === "update" && isConditional === true && given.ModifyIndex === 0;
-  if (isRestore) requireRestorable(context, given);
+  if (isRestore(args)) requireRestorable(context, given);
   else if (Op !== "create") requireExisting(context, given.ID);
   if (Op !== "delete") {
     const fault = faultOf(given);
@@ -160,21 +161,6 @@ function checkLikeStore({ store }: EndpointContext, query: PreparedQuery): void 
   } catch (error) {
     if (!(error instanceof RollcallError) || error instanceof LimitError) throw error;
     throw refused(APPLY_FAILED + error.message);
-  }
-}
-
-/**
- * Checks a deleted query that returns under its ID. Lookups prefer an ID to a name, so an ID that
- * is another query's name would take over its callers. A query without a name needs no permission.
- */
-function requireRestorable({ store }: EndpointContext, query: PreparedQuery): void {
-  const id = foldCase(query.ID);
-  const isTaken = store
-    .view()
-    .preparedQueries()
-    .some(({ Name }) => foldCase(Name) === id);
-  if (!hasName(query) || query.ID !== id || validateUuid(id) !== undefined || isTaken) {
-    throw refused("Invalid restore: the query needs a name, and an unused UUID in lower case");
   }
 }
 

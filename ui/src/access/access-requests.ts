@@ -1,29 +1,35 @@
 /** Reads and writes tokens, policies, roles and auth methods, and finds who depends on them. */
-import type {
-  ACLAuthMethodInput,
-  ACLPolicyInput,
-  ACLRoleInput,
-  ACLTokenInput,
-  Client,
+import {
+  ApiError,
+  type ACLAuthMethodInput,
+  type ACLPolicyInput,
+  type ACLRoleInput,
+  type ACLTokenInput,
+  type Client,
 } from "@rollcall/client";
+import { classifyError } from "../../../src/errors/index.ts";
+import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
 import type { AccessKind } from "../navigation/routes.ts";
 import type { AccessRecord } from "./access.ts";
 import { tokenName } from "./token-name.ts";
 
+/** Selects another datacenter than that of the page. */
+type Place = Readonly<{ dc?: string }>;
+
 /** The requests of each kind. The records have different types, and nearly the same fields. */
 interface Requests {
-  readonly read: (api: Client, id: string) => Promise<AccessRecord | undefined>;
+  readonly read: (api: Client, id: string, place?: Place) => Promise<AccessRecord | undefined>;
   readonly write: (
     api: Client,
     id: string,
     record: AccessRecord,
-    options: { readonly cas?: number },
+    options: Place & { readonly cas?: number },
   ) => Promise<AccessRecord>;
   readonly remove: (api: Client, id: string) => Promise<void>;
 }
 export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
   tokens: {
-    read: ({ acl }, id) => acl.token.get(id),
+    read: ({ acl }, id, place) => acl.token.get(id, place),
     write: ({ acl }, id, record, options) =>
       id === ""
         ? acl.token.create(record as ACLTokenInput)
@@ -31,7 +37,7 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
     remove: ({ acl }, id) => acl.token.delete(id),
   },
   policies: {
-    read: ({ acl }, id) => acl.policy.get(id),
+    read: ({ acl }, id, place) => acl.policy.get(id, place),
     write: ({ acl }, id, record, options) =>
       id === ""
         ? acl.policy.create(record as ACLPolicyInput)
@@ -39,7 +45,7 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
     remove: ({ acl }, id) => acl.policy.delete(id),
   },
   roles: {
-    read: ({ acl }, id) => acl.role.get(id),
+    read: ({ acl }, id, place) => acl.role.get(id, place),
     write: ({ acl }, id, record, options) =>
       id === ""
         ? acl.role.create(record as ACLRoleInput)
@@ -47,7 +53,7 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
     remove: ({ acl }, id) => acl.role.delete(id),
   },
   "auth-methods": {
-    read: ({ acl }, name) => acl.authMethod.get(name),
+    read: ({ acl }, name, place) => acl.authMethod.get(name, place),
     write: async ({ acl }, name, record, options) => {
       // The API would replace a method with the same name.
       if (
@@ -63,6 +69,40 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
     remove: ({ acl }, name) => acl.authMethod.delete(name),
   },
 };
+
+interface Edit {
+  readonly kind: AccessKind;
+  /** Empty for a new record. */
+  readonly id: string;
+  /** The record as the form has loaded it. */
+  readonly opened: AccessRecord;
+  readonly change: (current: AccessRecord) => AccessRecord;
+}
+
+const CONFLICT = "someone else changed it. Reload the page.";
+
+/** Writes a record, unless someone else has changed it since the form was opened. */
+export async function saveRecord(
+  api: Client,
+  edit: Edit,
+  place: Place = {},
+): Promise<AccessRecord> {
+  const { kind, id, opened, change } = edit;
+  const { read, write } = REQUESTS[kind];
+  const current = id === "" ? {} : await read(api, id, place);
+  // A replica has other indexes than its original, but the same hash.
+  const version = place.dc === undefined ? "ModifyIndex" : "Hash";
+  if (current === undefined || current[version] !== opened[version]) throw new Error(CONFLICT);
+  try {
+    return await writeIfUnchanged(current.ModifyIndex ?? 0, CONFLICT, (options) =>
+      write(api, id, change(current), { ...place, ...options }),
+    );
+  } catch (error) {
+    const dc = error instanceof ApiError && classifyError(error.message).primaryDatacenter;
+    if (!dc || place.dc !== undefined) throw error;
+    return await saveRecord(api, edit, { dc });
+  }
+}
 
 export interface Dependent {
   readonly kind: "tokens" | "roles";

@@ -2,14 +2,13 @@
 import { useMemo, useState } from "preact/hooks";
 import { client, datacenter, writeObstacle } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
-import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
 import { urlOf } from "../navigation/location.ts";
 import type { AccessKind } from "../navigation/routes.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { CardFailure } from "../components/states.tsx";
 import { CodeEditor, FindingList, syntaxWarning } from "../editor/code-editor.tsx";
 import { DiffView } from "../editor/diff-view.tsx";
-import { readDependents, REQUESTS } from "./access-requests.ts";
+import { readDependents, saveRecord } from "./access-requests.ts";
 import {
   ACCESS_FIELDS,
   draftOfRecord,
@@ -94,21 +93,14 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
   };
 
   const save = async (): Promise<void> => {
-    const api = client.peek();
-    const current = isNew ? {} : await REQUESTS[kind].read(api, id);
-    const conflict = "someone else changed it. Reload the page.";
-    if (current?.ModifyIndex !== record.ModifyIndex) throw new Error(conflict);
-
-    const fields = {
-      ...current,
-      ...fieldsOfDraft(kind, draft, current),
-      ...(scope.isLocal && { Local: true }),
-      ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
-    };
-    const written = await writeIfUnchanged(record.ModifyIndex ?? 0, conflict, (options) =>
-      REQUESTS[kind].write(api, id, fields as AccessRecord, options),
-    );
-    onSaved(written);
+    const change = (current: AccessRecord) =>
+      ({
+        ...current,
+        ...fieldsOfDraft(kind, draft, current),
+        ...(scope.isLocal && { Local: true }),
+        ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
+      }) as AccessRecord;
+    onSaved(await saveRecord(client.peek(), { kind, id, opened: record, change }));
   };
 
   const before = draftText(kind, saved);

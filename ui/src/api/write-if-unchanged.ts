@@ -2,9 +2,8 @@ import { ApiError } from "@rollcall/client";
 import { classifyError } from "../../../src/errors/index.ts";
 
 /**
- * Sends a write with check-and-set. An old leader and a secondary datacenter cannot check the
- * index, so the write is then sent without it. Callers must therefore compare the index just
- * before.
+ * Sends a write with check-and-set. An old leader cannot check the index, so the write is then
+ * sent without it. Callers must therefore compare the index just before.
  *
  * @throws {Error} with the text `conflict`, if another client has changed the record
  */
@@ -18,7 +17,8 @@ export async function writeIfUnchanged<T>(
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     const { reason, primaryDatacenter } = classifyError(error.message);
-    if (reason === "method-unknown" || primaryDatacenter !== undefined) return await send({});
-    throw reason === "index-stale" ? new Error(conflict, { cause: error }) : error;
+    if (reason === "method-unknown") return await send({});
+    const isStale = reason === "index-stale" && primaryDatacenter === undefined;
+    throw isStale ? new Error(conflict, { cause: error }) : error;
   }
 }

@@ -189,12 +189,11 @@ export class InstanceReader {
   async #readFailingOpen(scope: Scope, signal: AbortSignal): Promise<readonly Instance[]> {
     const { name, tag } = this.#options.settings;
     const query = { ...scope, tag: tag || undefined, passing: true, "fail-open": true };
-    try {
-      return (await this.#readEntries(name, query, signal)).map(({ instance }) => instance);
-    } catch {
-      // An error would keep the earlier list in use, which can name an instance that has failed.
-      return this.#failing ?? [];
-    }
+    // An error would keep the earlier list in use, which can name an instance that has failed.
+    const entries = await this.#readEntries(name, query, signal).catch(() => undefined);
+    // If an instance has just recovered, the next lookup returns it at once.
+    if (!entries?.every(({ status }) => status === "critical")) return this.#failing ?? [];
+    return entries.map(({ instance }) => instance);
   }
 
   async #executeQuery(scope: Scope, signal: AbortSignal): Promise<Lookup> {

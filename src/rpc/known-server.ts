@@ -10,6 +10,8 @@ export interface PoolMember {
   readonly tags: Tags;
   /** The status in gossip, or `foreign` for a live server that belongs to another cluster. */
   readonly status: "alive" | "leaving" | "left" | "failed" | "reaped" | "foreign";
+  /** Whether it was forced to leave before its failure was detected, and so was never `failed`. */
+  readonly isForcedOut?: true;
   readonly protocol: { readonly current: number; readonly min: number; readonly max: number };
 }
 

@@ -27,6 +27,7 @@ export function toPoolMember(member: SerfMember, event?: MemberEventKind): PoolM
     address: ipText(addr),
     tags,
     status: event === "reap" ? "reaped" : status === "none" ? "failed" : status,
+    ...(member.isForcedOut && { isForcedOut: true }),
     protocol: {
       current: member.protocolCur,
       min: member.protocolMin,

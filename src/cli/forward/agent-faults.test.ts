@@ -77,6 +77,7 @@ test("a start without a leader and without a saved list uses the last server's",
 });
 
 test.each([
+  ["at once", 0, ""],
   ["at once with -prune", 0, "?prune=1"],
   ["after its failure with -prune", 30_000, "?prune=1"],
   ["after its failure", 30_000, ""],
@@ -90,6 +91,23 @@ test.each([
 
   await caller.json(`PUT /v1/agent/force-leave/c1${query}`);
   await clock.run(afterMs === 0 ? 20_000 : 2000);
+  expect(await callFor(1)).toEqual(["closed"]);
+  expect(await caller.json("GET /v1/catalog/node/c1")).toBeNull();
+});
+
+test("drops an instance that is pruned at once, after the caller's agent has restarted", async () => {
+  await using cluster = await setUp();
+  const { clock, database, callFor } = cluster;
+  await using _forward = await cluster.start();
+  await clock.until(cluster.caller.stop());
+  await clock.run(2000);
+  const caller = await cluster.restart(cluster.caller);
+  void caller.agent.joinConfigured("lan");
+  await clock.run(10_000);
+
+  await clock.until(database.stop());
+  await caller.json("PUT /v1/agent/force-leave/c1?prune=1");
+  await clock.run(20_000);
   expect(await callFor(1)).toEqual(["closed"]);
 });
 

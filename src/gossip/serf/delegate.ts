@@ -82,7 +82,7 @@ export function gossipDelegate(components: DelegateOptions): GossipDelegate {
     },
 
     onJoin: (node) => membership.nodeJoined(node),
-    onLeave: ({ name }) => membership.nodeLeft(name),
+    onLeave: ({ name, state }) => membership.nodeLeft(name, state),
     onUpdate: (node) => membership.nodeUpdated(node),
     onConflict: (existing, other) => {
       components.nameConflicts.handleConflict(existing, other);

@@ -129,13 +129,18 @@ export class SerfMemberTable {
   /**
    * Handles memberlist's report that a node is gone. It has left if it announced that with an
    * intent, and has failed otherwise.
+   *
+   * @param state memberlist's view, which is `left` only if the node itself has said so
    */
-  nodeLeft(name: string, now: Instant): MemberChange | undefined {
+  nodeLeft(name: string, now: Instant, state?: GossipMember["state"]): MemberChange | undefined {
     const entry = this.#entries.get(name);
     if (entry === undefined) return undefined;
     const { status } = entry.member;
     if (status !== "leaving" && status !== "alive") return undefined;
     entry.member = { ...entry.member, status: status === "leaving" ? "left" : "failed" };
+    if (status === "leaving" && state === "dead") {
+      entry.member = { ...entry.member, isForcedOut: true };
+    }
     entry.leaveTime = now;
     return { kind: status === "leaving" ? "leave" : "failed", member: entry.member };
   }

@@ -18,6 +18,8 @@ export interface SerfMember {
   readonly port: number;
   readonly tags: Tags;
   readonly status: MemberStatus;
+  /** Whether it was forced to leave before its failure was detected, and so was never `failed`. */
+  readonly isForcedOut?: true;
   readonly protocolMin: number;
   readonly protocolMax: number;
   readonly protocolCur: number;

@@ -71,8 +71,8 @@ export class SerfMembership implements Disposable {
     this.#report(this.table.nodeJoined(node));
   }
 
-  nodeLeft(name: string): void {
-    this.#report(this.table.nodeLeft(name, this.#options.clock.now()));
+  nodeLeft(name: string, state?: GossipMember["state"]): void {
+    this.#report(this.table.nodeLeft(name, this.#options.clock.now(), state));
   }
 
   restoreFailed(member: Omit<SerfMember, "status">): void {

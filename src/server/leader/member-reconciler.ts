@@ -59,11 +59,15 @@ const ALONE_RECONCILES_MAX = 10;
  * than Raft commits. Further changes are left to the periodic reconcile, as in Consul.
  */
 const WAITING_MAX = 8192;
+/** How long the node of a member that was forced out is failed. Local ports poll more often. */
+const FORCED_OUT_MS = 5000;
 
 export class MemberReconciler implements Disposable {
   readonly #options: MemberReconcilerOptions;
   readonly #queue = new SerialQueue();
   #timer: Disposable | undefined;
+  /** The timers of the nodes that are failed until their removal, by name. */
+  readonly #removals = new Map<string, Disposable>();
   /** Nodes of the catalog that were missing in the pool at the last reconcile. */
   #missing: ReadonlySet<string> = new Set();
   #reconcileCount = 0;
@@ -91,6 +95,7 @@ export class MemberReconciler implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
+    for (const timer of this.#removals.values()) timer[Symbol.dispose]();
   }
 
   #schedule(): void {
@@ -171,10 +176,31 @@ export class MemberReconciler implements Disposable {
         return this.#registerFailed(member);
       case "left":
       case "reaped":
+        if (member.isForcedOut) await this.#failBeforeRemoval(member);
+        if (this.#removals.has(member.name)) return;
         return this.#deregister(member.name, member.status);
       case "leaving":
         return;
     }
+  }
+
+  /**
+   * A healthy node that vanishes looks like that of an agent that restarts, so local ports would
+   * keep connecting to its instances.
+   */
+  async #failBeforeRemoval(member: PoolMember): Promise<void> {
+    const { store, clock, members } = this.#options;
+    const { name } = member;
+    if (store.view().check(name, SERF_HEALTH)?.Status !== "passing") return;
+    await this.#registerFailed(member);
+    if (this.#isClosed || this.#removals.has(name)) return;
+    const timer = clock.after(FORCED_OUT_MS, () => {
+      this.#removals.delete(name);
+      void this.#enqueue(() =>
+        this.#reconcile(members().find((one) => one.name === name) ?? member),
+      );
+    });
+    this.#removals.set(name, timer);
   }
 
   /**

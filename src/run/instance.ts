@@ -279,7 +279,7 @@ export class Instance implements Disposable {
       ...this.#meta,
       ...(phase === "crashed" && this.#isNewcomer && { [RUN_META.trying]: undefined }),
       [RUN_META.crashes]: isLoop ? describeCrashes(this.#crashes) : undefined,
-      [RUN_META.unsaved]: this.#file.problem,
+      [RUN_META.unsaved]: this.#file.problem ?? this.#options.saveProblem?.(),
     };
     const failure = {
       waiting: this.#findFailure(),

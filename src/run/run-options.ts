@@ -22,6 +22,8 @@ export interface RunOptions extends Timings {
   readonly prefixes: readonly string[];
   /** Where to save the instance's state. It need not exist. Without one, nothing is saved. */
   readonly stateDirectory: string | undefined;
+  /** Returns why other files in that directory can't be saved at present. */
+  readonly saveProblem?: (() => string | undefined) | undefined;
   /** Sends a request to the local agent. It rejects only if there is no response. */
   readonly send: Send;
   /**

@@ -26,6 +26,8 @@ export function parseUpstreams(given: readonly string[]): readonly UpstreamSetti
 
 interface OpenOptions extends Omit<LocalPortsOptions, "platform" | "fileOf"> {
   readonly api: ApiClient;
+  /** Gets the error when saves of the instances begin to fail, and undefined once all work. */
+  readonly onSaveProblem?: (problem: string | undefined) => void;
 }
 
 /** @throws {Failure} if a port is in use */
@@ -41,7 +43,7 @@ export function openUpstreams(context: CommandContext, options: OpenOptions): Pr
 /** Returns the function that gives each upstream a file in the state directory. */
 function stateFiles(
   { flags, platform }: CommandContext,
-  { api, logger }: OpenOptions,
+  { api, logger, onSaveProblem }: OpenOptions,
 ): (upstream: string) => StateFile | undefined {
   const warn = (error: string): void => {
     const problem = "Cannot save the instances, so a start during an outage will find none";
@@ -61,6 +63,7 @@ function stateFiles(
     if (error !== undefined && failingCount === 0) warn(error);
     failingCount += error === undefined ? -1 : 1;
     if (failingCount === 0) logger.info("Saving the instances works again", { stateDirectory });
+    if (error !== undefined || failingCount === 0) onSaveProblem?.(error);
   };
 
   return (upstream) => {

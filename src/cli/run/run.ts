@@ -156,7 +156,7 @@ async function runApp(context: CommandContext): Promise<number> {
   await using _id = isWorker ? await reserveWorkerId(context, reservation) : undefined;
   using api = await createApiClient(context, { toleratesTokenFile: true });
   if (isRegistered && service.Address === "") void warnOfRemoteAgent(api, platform, log);
-  await using _upstreams = await openAppUpstreams(context, api, log);
+  await using upstreams = await openAppUpstreams(context, api, log);
   using app = new ChildApp(context, {
     argv: [program, ...rest],
     env: tokenVariables(context),
@@ -182,6 +182,7 @@ async function runApp(context: CommandContext): Promise<number> {
     localHost: socketCount > 0 ? undefined : localHost,
     prefixes,
     stateDirectory,
+    saveProblem: upstreams?.saveProblem,
     log,
     send: (request) => api.send(request),
     readToken: () => api.readToken(),

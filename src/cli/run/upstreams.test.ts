@@ -3,7 +3,7 @@
  *
  * @module-tag ci
  */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { startTestAgent } from "../../agent/testkit.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { ask, askOn, connect, LOCAL_PORT, startApp } from "../forward/testkit.ts";
@@ -38,6 +38,30 @@ test("keeps the port open until the app has ended", async () => {
   await platform.clock.run(1100);
   expect([wrapper.exitCode, await askOn(platform, open)]).toEqual([0, "closed"]);
   await expect(connect(platform)).rejects.toThrow("connection refused");
+});
+
+test("publishes that the instances cannot be saved, until they can", async () => {
+  await using agent = await startDatabase();
+  const { platform } = agent;
+  const wrapper = startWrapper(platform);
+  await platform.clock.run(20_000);
+  const readServices = async (): Promise<string> => {
+    await platform.clock.run(10_000);
+    return (await agent.call("GET /v1/agent/services")).body;
+  };
+
+  const { disk } = platform;
+  const replace = disk.replace.bind(disk);
+  const full = vi
+    .spyOn(disk, "replace")
+    .mockImplementation((path, ...rest) =>
+      path.includes("/upstreams/") ? Promise.reject(new Error("no space")) : replace(path, ...rest),
+    );
+  await agent.call("PUT /v1/agent/service/register", { ID: "db-2", Name: "db", Port: 5433 });
+  expect(await readServices()).toContain('"run-unsaved": "no space"');
+  full.mockRestore();
+  expect(await readServices()).not.toContain("run-unsaved");
+  wrapper.kill();
 });
 
 test("starts the app without the agent, and forwards to the saved instances", async () => {

@@ -11,6 +11,11 @@ import { openUpstreams, parseUpstreams } from "../forward/open-upstreams.ts";
  */
 const DRAIN_MS = 1000;
 
+interface AppUpstreams extends AsyncDisposable {
+  /** Returns why their instances can't be saved at present. */
+  readonly saveProblem: () => string | undefined;
+}
+
 /**
  * Opens the ports of the `-upstream` flags, without waiting for the agent.
  *
@@ -20,14 +25,16 @@ export async function openAppUpstreams(
   context: CommandContext,
   api: ApiClient,
   log: (line: string) => void,
-): Promise<AsyncDisposable | undefined> {
+): Promise<AppUpstreams | undefined> {
   if (!context.flags.has("upstream")) return undefined;
+  let saveProblem: string | undefined;
   const ports = await openUpstreams(context, {
     api,
     logger: loggerFor(log),
     traffic: new TrafficTable(),
     upstreams: parseUpstreams(context.flags.list("upstream")),
     drainMs: DRAIN_MS,
+    onSaveProblem: (problem) => (saveProblem = problem),
   });
 
   const closed = new AbortController();
@@ -35,6 +42,7 @@ export async function openAppUpstreams(
     if (!closed.signal.aborted) for (const line of lines) log(line);
   });
   return {
+    saveProblem: () => saveProblem,
     [Symbol.asyncDispose]: () => {
       closed.abort();
       return ports[Symbol.asyncDispose]();

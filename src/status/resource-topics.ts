@@ -57,6 +57,11 @@ function judgeCopies(ofLeader: BackupStatus, { reports }: Facts): Problem[] {
       : [],
   );
   if (isSeparate || writers.filter(({ Backup }) => Backup.Healthy).length > 1) return failures;
+  if (writers.length === 0) {
+    const text =
+      "The agent or the servers run Rollcall 3.0, which does not report where the copies are";
+    return [unknown("backups:unknown", text)];
+  }
   const text = `The only recent backups are in ${ofLeader.Location}, on the same disk as the data. Add servers, or store the backups on another disk or in a bucket`;
   return [
     ...failures,

@@ -98,6 +98,11 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
   ["Backups", "warning disk full", backup({ LastError: "disk full" })],
   ["Backups", "warning No backups are scheduled on the leader", backup({ Location: "" })],
   ["Backups", "ok", { ...backup({ Location: "" }), ...report({ DataDir: DEMO_DIRECTORY }) }],
+  [
+    "Backups",
+    "unknown The agent or the servers run Rollcall 3.0, which does not report where the copies are",
+    { ...backup({ Healthy: true }), ...report({}) },
+  ],
   ["Backups", "ok", besideCrashed(DEMO_DIRECTORY)],
   ["Backups", "warning No backups are scheduled on the leader", besideCrashed("")],
   ["Backups", "warning disk full", { ...backup({ LastError: "disk full" }), ...report({}) }],

@@ -40,6 +40,7 @@ import {
   refusalOf,
   setRefusal,
 } from "./refusals.ts";
+import { readOwnNode } from "./read-own-node.ts";
 import { tokenOf, type RegistrationContext } from "./registration-context.ts";
 import { groupsThatFit, withoutTags } from "./registration-size.ts";
 import { ReturningInstances } from "./returning-instances.ts";
@@ -273,19 +274,7 @@ export class AntiEntropy implements Disposable {
     const Consistency = this.#hasCompared && !nameConflict.isContested ? "stale" : "default";
     const Token = this.#options.config().tokens.agent;
     const query = { ...DEFAULT_QUERY, Consistency, Node: name, Token } as const;
-    // Both reads are sent together, so that they wake the server only once.
-    // They also report the local lookups for `rollcall usage`: a read that is not marked as a visit
-    // counts as a listing of this node's services.
-    const [services, checks] = await this.#options.localLookups.report((lookups) =>
-      Promise.all([
-        delegate.call("Catalog.NodeServices", {
-          ...query,
-          IsVisit: true,
-          Lookups: lookups.services,
-        }),
-        delegate.call("Health.NodeChecks", { ...query, IsVisit: !lookups.isListed }),
-      ]),
-    );
+    const [services, checks] = await readOwnNode(delegate, this.#options.localLookups, query);
     const remoteNode = services.value.NodeServices;
     await nameConflict.findOwner(node(), remoteNode?.Node, checks.value.HealthChecks);
     // Another agent owns the node in the catalog. Stop here, because the comparison would mark that

@@ -2,13 +2,14 @@
 import { messageOf } from "../../errors/index.ts";
 import type { MemoryBudget } from "../../limits/index.ts";
 import { waitAtMost } from "../../platform/index.ts";
-import type { Delegate } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import { AntiEntropy, type AntiEntropyOptions } from "./anti-entropy.ts";
 import { CheckRunners, type CheckRunnersOptions } from "./check-runners.ts";
 import { ExposedChecks } from "./exposed-checks.ts";
 import { LocalServices } from "./local-services.ts";
 import { ProxySettings } from "./proxy-settings.ts";
 import type { LocalState } from "./local-state.ts";
+import { readOwnNode } from "./read-own-node.ts";
 import type { RegistrationContext } from "./registration-context.ts";
 import { RegistrationMemory } from "./registration-memory.ts";
 import type { RegistrationStore } from "./registration-store.ts";
@@ -45,6 +46,8 @@ export interface Registrations {
   readonly sync: () => Promise<void>;
   /** Ends anti-entropy. Resolves when the running sync has ended, or after `SYNC_TIMEOUT_MS`. */
   readonly endSync: () => Promise<void>;
+  /** Reports the local lookups since the last sync. Gives up after `SYNC_TIMEOUT_MS`. */
+  readonly reportLookups: () => Promise<void>;
 }
 
 const SYNC_TIMEOUT_MS = 500;
@@ -108,6 +111,27 @@ export function createRegistrations(options: RegistrationsOptions): Registration
   const memory = new RegistrationMemory(options.memory.open("local", ""));
   const services = new LocalServices({ ...options, runners, sync, memory });
   const endSync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.end());
+  const reportLookups = async (): Promise<void> => {
+    const { localLookups, node, config } = options;
+    if (localLookups.isEmpty) return;
+    const query = { ...DEFAULT_QUERY, Node: node().name, Token: config().tokens.agent };
+    const reading = readOwnNode(delegate, localLookups, query).then(
+      () => {},
+      (error: unknown) =>
+        logger.warn("failed to report local lookups", { error: messageOf(error) }),
+    );
+    await waitAtMost(clock, SYNC_TIMEOUT_MS, reading);
+  };
   const tokenWatch = options.permissions && watchWrapperTokens({ ...options, delegate, sync });
-  return { state, services, runners, antiEntropy, proxySettings, tokenWatch, sync, endSync };
+  return {
+    state,
+    services,
+    runners,
+    antiEntropy,
+    proxySettings,
+    tokenWatch,
+    sync,
+    endSync,
+    reportLookups,
+  };
 }

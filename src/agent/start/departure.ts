@@ -20,13 +20,14 @@ export interface Departure {
 export function createDeparture(
   { logger }: Base,
   { role, pools }: Cluster,
-  registrations: Pick<Registrations, "endSync">,
+  registrations: Pick<Registrations, "endSync" | "reportLookups">,
 ): Departure {
   let leaving: Promise<void> | undefined;
 
   async function leaveCluster(): Promise<void> {
     if (role.kind === "server") await role.requireSafeLeave();
     await registrations.endSync();
+    await registrations.reportLookups();
     await role.transferLeadership();
     await pools.leave();
     await role.waitForRemoval();
@@ -41,6 +42,7 @@ export function createDeparture(
   }
 
   async function handOver(): Promise<void> {
+    await registrations.reportLookups();
     await role.transferLeadership();
     await role.drain();
   }

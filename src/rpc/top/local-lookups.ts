@@ -1,6 +1,6 @@
 /**
- * The lookups that a client agent has answered without a server, until its next full sync reports
- * them for `rollcall usage`.
+ * The lookups that a client agent has answered without a server, until its next full sync or its
+ * stop reports them for `rollcall usage`.
  */
 import { LISTING, type UsageSink, type UsingCall } from "./using-call.ts";
 
@@ -19,6 +19,10 @@ export class LocalLookups implements UsageSink {
   /** Callers add only the names of services that exist, which bounds this set. */
   readonly #services = new Set<string>();
   #isListed = false;
+
+  get isEmpty(): boolean {
+    return this.#services.size === 0 && !this.#isListed;
+  }
 
   start(): void {}
 

@@ -6,6 +6,7 @@ import type { Store } from "../state/index.ts";
 import { ServerUsage } from "../usage/index.ts";
 import type { Wan } from "./connect-servers.ts";
 import type { RaftParts } from "./create-raft.ts";
+import { readRemoteQueries } from "./read-remote-queries.ts";
 import type { ServerSetup } from "../server-setup.ts";
 
 interface UsageOptions {
@@ -37,6 +38,7 @@ export function recordUsage(setup: ServerSetup, options: UsageOptions): ServerUs
       pool.members().some(({ name, status }) => name === config.nodeName && status !== "alive"),
     hasOtherDatacenters: () =>
       wan.datacenters.names.length > 1 || config.datacenter !== config.primaryDatacenter,
+    readRemoteQueries: (token, caller) => readRemoteQueries(wan, config.datacenter, token, caller),
   });
   for (const member of pool.members()) usage.memberChanged(member);
   scope.use(raft.consensus.subscribe(() => usage.announce()));

@@ -20,7 +20,7 @@ import { LISTING, listingOfNode } from "../../rpc/top/index.ts";
 import type { DeletedToken } from "./deleted-tokens.ts";
 import { HIDDEN, RowViewer } from "./row-viewer.ts";
 import type { Run } from "./server-runs.ts";
-import { ServiceReferences } from "./service-references.ts";
+import { ServiceReferences, type RemoteQueries } from "./service-references.ts";
 import { NOT_FOUND, UnseenUses, type UnseenUseSources } from "./unseen-uses.ts";
 import {
   dayOf,
@@ -57,6 +57,7 @@ interface ReportSources extends UnseenUseSources {
   readonly recordedSinceMs: number;
   /** The time until which a server may have received listings without recording them. */
   readonly listingsSinceMs: number;
+  readonly remoteQueries?: readonly RemoteQueries[];
   readonly nowMs: number;
   readonly requiresKeyList: boolean;
   readonly findDeletedToken?: (accessor: string) => DeletedToken | undefined;
@@ -199,7 +200,7 @@ class ReportBuilder {
     }
 
     if (Question === "service" && !this.#isInPeriod(last)) {
-      yield* this.#references.read(this.#sources.view, this.#viewer);
+      yield* this.#readReferences();
       for (const subject of this.#listingSubjects(this.#query.Name)) {
         for (const row of this.#listings.get(subject) ?? []) yield this.#show(row);
       }
@@ -320,6 +321,11 @@ class ReportBuilder {
     };
   }
 
+  #readReferences(): Generator<void, void> {
+    const { view, remoteQueries = [] } = this.#sources;
+    return this.#references.read(view, this.#viewer, remoteQueries);
+  }
+
   /** Returns the subjects of the listings that can have returned a service. */
   #listingSubjects(service: string): string[] {
     const nodes = this.#sources
@@ -331,7 +337,7 @@ class ReportBuilder {
 
   /** Returns why a service that was not looked up may still be needed, or "". */
   #doubtAboutService(name: string): string {
-    const { view, listingsSinceMs, nowMs } = this.#sources;
+    const { view, listingsSinceMs, nowMs, remoteQueries } = this.#sources;
     const instances = view().instances(name);
     if (instances.length === 0) return NOT_FOUND;
     if (instances.some(({ Service }) => Service.Kind !== "")) return PROXY;
@@ -342,6 +348,10 @@ class ReportBuilder {
       .map((subject) => this.#latest.get(subject))
       .find((row) => this.#isInPeriod(row));
     if (listing !== undefined) return this.#describeListing(listing);
+    const unread = remoteQueries?.find(({ problem }) => problem !== "");
+    if (unread !== undefined) {
+      return `Prepared queries in ${unread.datacenter} may fail over to it. ${unread.problem}`;
+    }
     return listingsSinceMs > nowMs - this.#query.PeriodMs
       ? `Listings and local lookups were not recorded before ${minuteOf(Math.min(nowMs, listingsSinceMs))}.`
       : "";
@@ -404,7 +414,7 @@ class ReportBuilder {
       const ofToken = (): string => this.#unseen.ofToken(token);
       yield void verdicts.push(this.#verdict("token", AccessorID, Description, last, ofToken));
     }
-    if (has("service")) yield* this.#references.read(view, this.#viewer);
+    if (has("service")) yield* this.#readReferences();
     // The list omits proxies, gateways and the servers, because no lookup names them.
     const services = new Set([...view().serviceNames(""), ...view().serviceNames(CONNECT_NATIVE)]);
     for (const name of has("service") ? [...services].toSorted() : []) {

@@ -80,6 +80,7 @@ function createCluster() {
       hasState: () => true,
       hasLeft: () => !members.has(name),
       hasOtherDatacenters: () => false,
+      readRemoteQueries: async () => [],
       ...options,
     });
     await clock.until(server.start());

@@ -36,6 +36,7 @@ import type { Store } from "../state/index.ts";
 import { buildReport, concerns } from "./build-report.ts";
 import { DeletedTokens } from "./deleted-tokens.ts";
 import { SAVE_INTERVAL_MS, ServerRuns, type Run } from "./server-runs.ts";
+import type { RemoteQueries } from "./service-references.ts";
 import { decodeTable, encodeRows, encodeSummary, type Summary } from "./table-text.ts";
 import { UsageRecorder } from "./usage-recorder.ts";
 import { RESOLUTION_MS, UsageTable, type Row } from "./usage-table.ts";
@@ -73,6 +74,7 @@ interface ServerUsageOptions {
   /** Returns whether this server has left the gossip pool, or is leaving it. */
   readonly hasLeft: () => boolean;
   readonly hasOtherDatacenters: () => boolean;
+  readonly readRemoteQueries: (token: string, caller?: ResolvedToken) => Promise<RemoteQueries[]>;
 }
 
 export class ServerUsage implements AsyncDisposable {
@@ -234,11 +236,20 @@ export class ServerUsage implements AsyncDisposable {
    */
   report(query: UsageRequest, signal?: AbortSignal, caller?: ResolvedToken): Promise<UsageReport> {
     const accessor = caller?.accessor ?? "";
-    return this.#reportsOfCallers.run(accessor, () => this.#enqueueReport(query, signal, caller));
+    const judgesServices =
+      query.Question === "service" ||
+      (query.Question === "list" && query.Kinds?.includes("service") !== false);
+    return this.#reportsOfCallers.run(accessor, async () => {
+      const remote = judgesServices
+        ? await this.#options.readRemoteQueries(query.Token ?? "", caller)
+        : [];
+      return this.#enqueueReport(query, remote, signal, caller);
+    });
   }
 
   #enqueueReport(
     query: UsageRequest,
+    remoteQueries: readonly RemoteQueries[],
     signal?: AbortSignal,
     caller?: ResolvedToken,
   ): Promise<UsageReport> {
@@ -287,6 +298,7 @@ export class ServerUsage implements AsyncDisposable {
         gaps: runs.gaps(answering).filter(({ serverId }) => !servers.get(serverId)?.problem),
         recordedSinceMs: runs.sinceMs,
         listingsSinceMs: runs.listingsSinceMs,
+        remoteQueries,
         nowMs: this.#nowMs,
         view: () => store.view(),
         hasOtherDatacenters: hasOtherDatacenters(),

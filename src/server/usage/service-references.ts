@@ -25,12 +25,28 @@ function* textsIn(value: unknown, isInServices = false): Generator<string> {
   }
 }
 
+/** The services that the prepared queries of another datacenter can look up in this one. */
+export interface RemoteQueries {
+  readonly datacenter: string;
+  /** The names of the services. `*` stands for all of them. */
+  readonly services: readonly string[];
+  /** Why queries can be missing; "" if none is. */
+  readonly problem: string;
+}
+
 export class ServiceReferences {
   /** A description of the first record with each text, by that text in lowercase. */
   readonly #records = new Map<string, string>();
 
   /** Reads the records. The caller may wait at each step. */
-  *read(view: () => ReadView, viewer: RowViewer): Generator<void, void> {
+  *read(
+    view: () => ReadView,
+    viewer: RowViewer,
+    remote: readonly RemoteQueries[],
+  ): Generator<void, void> {
+    for (const { datacenter, services } of remote) {
+      yield this.#add(services, () => `The failover of a prepared query in ${datacenter}`);
+    }
     for (const { Name, Service } of view().preparedQueries()) {
       // The ID of a query without a name is a secret.
       const shown =

@@ -83,6 +83,51 @@ test("a client agent reports a local lookup after an outage of the servers", asy
   expect(await verdictsOf(server)).toBe("web used");
 });
 
+test.for(["leave", "terminate"] as const)(
+  "a client agent reports its last lookups before it stops: %s",
+  async (how) => {
+    await using cluster = await startWorld("s1", { hcl: FAST });
+    const { clock } = cluster;
+    const server = await cluster.leader();
+    const client = await cluster.startClient(FAST);
+    await clock.run(3000);
+    await send(client, "PUT /v1/agent/service/register", { Name: "web" });
+    await send(client, "GET /v1/agent/health/service/name/web");
+    await clock.until(client[how]());
+    expect((await ask(server, "service/web")).Verdicts).toMatchObject([{ Verdict: "used" }]);
+  },
+);
+
+test("a prepared query of another datacenter makes its standby unknown", async () => {
+  const acl = `primary_datacenter = "dc1" acl { enabled = true enable_token_replication = true tokens { initial_management = "${ROOT}" replication = "${ROOT}" } }`;
+  await using cluster = await startWorld("s1", { hcl: `${FAST} ${acl}` });
+  const { clock } = cluster;
+  const here = await cluster.leader();
+  const [there] = await cluster.start("s2", { dc: "dc2", hcl: `${FAST} ${acl}` });
+  await clock.run(20_000);
+  for (const Service of ["db", "idle"]) await registerExternal(here, { Service });
+  const Failover = { Datacenters: ["dc1"] };
+  await send(there!, "POST /v1/query", { Name: "db", Service: { Service: "db", Failover } });
+  await send(there!, "POST /v1/query", { Name: "idle", Service: { Service: "idle" } });
+  const Rules = 'service_prefix "" { policy = "read" } operator = "read" acl = "read"';
+  await send(here, "PUT /v1/acl/policy", { Name: "reader", Rules });
+  const token = await send(here, "PUT /v1/acl/token", { Policies: [{ Name: "reader" }] });
+  const { SecretID } = JSON.parse(token) as { readonly SecretID: string };
+  await clock.run(5000);
+  clock.jumpWall(31 * DAY_MS);
+
+  expect(await verdictsOf(here)).toBe("db unknown, idle unused");
+  expect(await reasonOf(here, "db")).toBe("The failover of a prepared query in dc2 refers to it.");
+  expect(await reasonOf(here, "idle", SecretID)).toMatch(/Only a global token with acl:write/);
+  await send(there!, "POST /v1/query", {
+    Template: { Type: "name_prefix_match" },
+    Service: { Service: "${name.full}", Failover: { NearestN: 1 } },
+  });
+  expect(await verdictsOf(here)).toBe("db unknown, idle unknown");
+  await clock.until(there!.stop());
+  expect(await reasonOf(here, "db")).toMatch(/^Prepared queries in dc2 .* has not listed them/);
+});
+
 test("notifications and the checks of external nodes leave a service unused", async () => {
   await using server = await startTestAgent(
     'notify { receiver "ops" { url = "http://127.0.0.1:9/" } }',

@@ -111,17 +111,7 @@ export function createRegistrations(options: RegistrationsOptions): Registration
   const memory = new RegistrationMemory(options.memory.open("local", ""));
   const services = new LocalServices({ ...options, runners, sync, memory });
   const endSync = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, antiEntropy.end());
-  const reportLookups = async (): Promise<void> => {
-    const { localLookups, node, config } = options;
-    if (localLookups.isEmpty) return;
-    const query = { ...DEFAULT_QUERY, Node: node().name, Token: config().tokens.agent };
-    const reading = readOwnNode(delegate, localLookups, query).then(
-      () => {},
-      (error: unknown) =>
-        logger.warn("failed to report local lookups", { error: messageOf(error) }),
-    );
-    await waitAtMost(clock, SYNC_TIMEOUT_MS, reading);
-  };
+  const reportLookups = (): Promise<void> => waitAtMost(clock, SYNC_TIMEOUT_MS, report(options));
   const tokenWatch = options.permissions && watchWrapperTokens({ ...options, delegate, sync });
   return {
     state,
@@ -134,4 +124,13 @@ export function createRegistrations(options: RegistrationsOptions): Registration
     endSync,
     reportLookups,
   };
+}
+
+async function report(options: RegistrationsOptions): Promise<void> {
+  const { localLookups, tokenlessDelegate, logger, node, config } = options;
+  if (localLookups.isEmpty) return;
+  const query = { ...DEFAULT_QUERY, Node: node().name, Token: config().tokens.agent };
+  await readOwnNode(tokenlessDelegate, localLookups, query).catch((error: unknown) =>
+    logger.warn("failed to report local lookups", { error: messageOf(error) }),
+  );
 }

@@ -107,8 +107,8 @@ test("a prepared query of another datacenter makes its standby unknown", async (
   await clock.run(20_000);
   for (const Service of ["db", "idle"]) await registerExternal(here, { Service });
   const Failover = { Datacenters: ["dc1"] };
-  await send(there!, "POST /v1/query", { Name: "db", Service: { Service: "db", Failover } });
-  await send(there!, "POST /v1/query", { Name: "idle", Service: { Service: "idle" } });
+  await send(there, "POST /v1/query", { Name: "db", Service: { Service: "db", Failover } });
+  await send(there, "POST /v1/query", { Name: "idle", Service: { Service: "idle" } });
   const Rules = 'service_prefix "" { policy = "read" } operator = "read" acl = "read"';
   await send(here, "PUT /v1/acl/policy", { Name: "reader", Rules });
   const token = await send(here, "PUT /v1/acl/token", { Policies: [{ Name: "reader" }] });
@@ -119,12 +119,12 @@ test("a prepared query of another datacenter makes its standby unknown", async (
   expect(await verdictsOf(here)).toBe("db unknown, idle unused");
   expect(await reasonOf(here, "db")).toBe("The failover of a prepared query in dc2 refers to it.");
   expect(await reasonOf(here, "idle", SecretID)).toMatch(/Only a global token with acl:write/);
-  await send(there!, "POST /v1/query", {
+  await send(there, "POST /v1/query", {
     Template: { Type: "name_prefix_match" },
     Service: { Service: "${name.full}", Failover: { NearestN: 1 } },
   });
   expect(await verdictsOf(here)).toBe("db unknown, idle unknown");
-  await clock.until(there!.stop());
+  await clock.until(there.stop());
   expect(await reasonOf(here, "db")).toMatch(/^Prepared queries in dc2 .* has not listed them/);
 });
 

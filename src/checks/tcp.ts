@@ -12,6 +12,9 @@ import type { IpAddress } from "../platform/index.ts";
 import { startActiveCheck, timeoutMsOf, tlsOptionsOf } from "./active-check.ts";
 import type { CheckContext, CheckResult, RunningCheck } from "./check-context.ts";
 
+/** However many probes look for their sockets, they cause two reads of the table per second. */
+const TABLE_AGE_MS = 500;
+
 export function startTcp(context: CheckContext): RunningCheck {
   const { platform, logger, checkId, definition, permitted } = context;
   const target = definition.TCP;
@@ -24,10 +27,14 @@ export function startTcp(context: CheckContext): RunningCheck {
   } as const;
   /** The address at which the agent has found the socket, after it had accepted a connection. */
   let socket: IpAddress | undefined;
+  /** It is 0 until the app has accepted a connection, because an older table may lack its socket. */
+  let maxAgeMs = 0;
 
   async function findSocket({ host, port }: IpAddress): Promise<IpAddress | undefined> {
     for (const ip of await platform.network.resolve(host).catch(() => [])) {
-      if (await platform.network.isListening({ host: ip, port })) return { host: ip, port };
+      if (await platform.network.isListening({ host: ip, port }, maxAgeMs)) {
+        return { host: ip, port };
+      }
     }
     return undefined;
   }
@@ -41,7 +48,9 @@ export function startTcp(context: CheckContext): RunningCheck {
   async function run(signal: AbortSignal): Promise<CheckResult> {
     const parsed = parseDialAddress(target);
     if (parsed.kind === "invalid") return failed(parsed.message);
-    if (socket !== undefined && (await platform.network.isListening(socket))) return listening;
+    if (socket !== undefined && (await platform.network.isListening(socket, maxAgeMs))) {
+      return listening;
+    }
 
     socket = undefined;
     try {
@@ -55,10 +64,12 @@ export function startTcp(context: CheckContext): RunningCheck {
       stream.on("error", () => {}); // Irrelevant once connected.
       stream.destroy();
     } catch (error) {
+      maxAgeMs = 0;
       return failed(signal.aborted ? timeoutOutput : messageOf(error));
     }
 
     if (looksForSocket) socket = await findSocket(parsed.address);
+    maxAgeMs = TABLE_AGE_MS;
     if (socket !== undefined) return listening;
     return { status: "passing", output: `TCP connect ${target}: Success` };
   }

@@ -204,8 +204,10 @@ export interface Network {
   /**
    * Returns whether a socket of this machine listens at an IP address, without connecting to it.
    * It is false if the system doesn't tell, as only Linux does, and for another network namespace.
+   *
+   * @param maxAgeMs how old the answer may be. Each look costs the kernel milliseconds
    */
-  isListening(address: IpAddress): Promise<boolean>;
+  isListening(address: IpAddress, maxAgeMs?: number): Promise<boolean>;
   /** Returns the name of the interface of the preferred default route through an IPv4 gateway. */
   defaultInterface(): string | undefined;
   /**

@@ -11,15 +11,16 @@ const WILDCARD = /^[0.:]+$/;
 /** The kernel formats only as many rows as a read asks for. */
 const CHUNK_BYTES = 4096;
 
-/** The read in progress. Checks run at the same moments, so they share it. */
-let reading: Promise<IpAddress[][]> | undefined;
+/** The latest read. To end a table, the kernel scans all its slots, even the empty ones. */
+let latest: { readonly at: number; readonly tables: Promise<IpAddress[][]> } | undefined;
 
 /** Implements `Network.isListening`. */
-export async function isListening({ host, port }: IpAddress): Promise<boolean> {
-  reading ??= Promise.all(TABLES.map((path) => readListeners(path).catch(() => []))).finally(
-    () => (reading = undefined),
-  );
-  const listeners = (await reading).flat().filter((one) => one.port === port);
+export async function isListening({ host, port }: IpAddress, maxAgeMs = 0): Promise<boolean> {
+  if (latest === undefined || performance.now() - latest.at >= maxAgeMs) {
+    const tables = Promise.all(TABLES.map((path) => readListeners(path).catch(() => [])));
+    latest = { at: performance.now(), tables };
+  }
+  const listeners = (await latest.tables).flat().filter((one) => one.port === port);
   // Interfaces list only one of the loopback addresses.
   if (host.startsWith("127.") && listeners.some((one) => WILDCARD.test(one.host))) return true;
 

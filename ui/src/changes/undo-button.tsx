@@ -8,15 +8,20 @@ import { queryValue, setQueryValue } from "../navigation/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { lazy } from "../components/lazy.tsx";
 
-/** @param index of the request in the history */
+/**
+ * @param index of the request in the history
+ * @param folder that the request has emptied, if earlier transactions may belong to the same job
+ */
 export function UndoButton({
   index,
   subject,
   needs,
+  folder,
 }: {
   readonly index: number;
   readonly subject: string;
   readonly needs: readonly WriteNeed[];
+  readonly folder?: string | undefined;
 }) {
   const obstacle = useWriteObstacle(needs);
   return (
@@ -26,7 +31,9 @@ export function UndoButton({
       aria-label={`Undo the change to ${subject}`}
       disabled={obstacle !== ""}
       title={obstacle}
-      onClick={() => setQueryValue("undo", String(index))}
+      onClick={() =>
+        setQueryValue("undo", folder === undefined ? String(index) : `${index}:${folder}`)
+      }
     >
       <Icon of={Undo2} />
       <span>Undo</span>
@@ -39,6 +46,7 @@ const UndoDialog = lazy("Undo", async () => (await import("./undo-dialog.tsx")).
 });
 
 export function OpenUndo() {
-  const index = Number(queryValue("undo"));
-  return index > 0 ? <UndoDialog key={index} index={index} /> : null;
+  const value = queryValue("undo");
+  const [, index, folder] = /^([1-9]\d*)(?::(.*))?$/s.exec(value) ?? [];
+  return index ? <UndoDialog key={value} index={Number(index)} folder={folder} /> : null;
 }

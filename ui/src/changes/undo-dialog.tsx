@@ -8,20 +8,28 @@ import { useWriteObstacle } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { reloadQueries, useLoaded } from "../api/live-query.ts";
 import { setQueryValue } from "../navigation/location.ts";
+import { shellWord } from "../components/command-line.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
 import { countOf } from "../components/count-of.ts";
 import { problemOf } from "../api/problem-of.ts";
 import { writeNeedOf } from "./changes.ts";
+import { planUndo } from "./undo-plan.ts";
 import { ValueDiff } from "../values/value-view.tsx";
 import { sayChanged } from "../components/messages.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [20, 3];
 const close = (): void => setQueryValue("undo", "");
 
-export function UndoDialog({ index }: { readonly index: number }) {
+export function UndoDialog({
+  index,
+  folder,
+}: Readonly<{ index: number; folder: string | undefined }>) {
   const api = client.value;
-  const { value: plan, error } = useLoaded(() => api.history.planUndo(index), String(index));
+  const { value: plan, error } = useLoaded(
+    () => planUndo(api.planner, index, folder),
+    String(index),
+  );
   const [state, setState] = useState<"ready" | "writing" | Error>("ready");
   const steps = plan?.steps ?? [];
   const leftOut = plan?.leftOut ?? [];
@@ -45,6 +53,8 @@ export function UndoDialog({ index }: { readonly index: number }) {
     reloadQueries();
   };
 
+  const isSeries = plan !== undefined && plan.requests.length > 1;
+  const command = isSeries ? `kv restore -recurse ${shellWord(folder ?? "")}` : `undo ${index}`;
   const failure = state instanceof Error ? state : error;
   const title =
     error !== undefined || (steps.length === 0 && leftOut.length > 0)
@@ -66,7 +76,7 @@ export function UndoDialog({ index }: { readonly index: number }) {
           {steps.length > SHOWN_MAX && (
             <p class="pad">
               And {(steps.length - SHOWN_MAX).toLocaleString("en")} more:{" "}
-              <code>rollcall undo {index}</code> lists them all.
+              <code>rollcall {command}</code> lists them all.
             </p>
           )}
         </div>

@@ -14,7 +14,12 @@ export function LastDelete({
   return (
     <p class="finding last-delete">
       {["The keys in this folder were deleted", when, authorOf(change)].filter(Boolean).join(" ")}.
-      <UndoButton needs={undoNeedsOf(change)} index={change.Index} subject={folder || "the keys"} />
+      <UndoButton
+        needs={undoNeedsOf(change)}
+        index={change.Index}
+        subject={folder || "the keys"}
+        folder={change.IsRecursive ? undefined : folder}
+      />
     </p>
   );
 }

@@ -27,7 +27,7 @@ export function startTcp(context: CheckContext): RunningCheck {
   } as const;
   /** The address at which the agent has found the socket, after it had accepted a connection. */
   let socket: IpAddress | undefined;
-  /** It is 0 until the app has accepted a connection, because an older table may lack its socket. */
+  /** It is 0 until the app accepts a connection, because an older table may lack its socket. */
   let maxAgeMs = 0;
 
   async function findSocket({ host, port }: IpAddress): Promise<IpAddress | undefined> {

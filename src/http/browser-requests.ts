@@ -142,8 +142,8 @@ function isBrowser(headers: IncomingHttpHeaders): boolean {
   // `Sec-Fetch-Site`.
   if (headers["sec-fetch-mode"] !== undefined) return false;
   // A read without TLS has none of the headers above. Every browser has "Gecko" in its user agent,
-  // whereas "Mozilla/" is also in those of PowerShell and of uptime monitors. In Firefox, a page can
-  // replace the user agent and empty `Accept-Language`, but the empty header is still sent.
+  // whereas "Mozilla/" is also in those of PowerShell and of uptime monitors. In Firefox, a page
+  // can replace the user agent and empty `Accept-Language`, but the empty header is still sent.
   return headers["accept-language"] !== undefined || /Gecko/.test(headers["user-agent"] ?? "");
 }
 

@@ -67,8 +67,9 @@ export class ClusterNemesis extends Nemesis<FaultKind, SimServer> {
         void leader?.raft?.transferLeadership().catch(() => undefined);
         return;
       case "purge":
-        for (const { raft } of servers)
+        for (const { raft } of servers) {
           raft?.eraseThrough(raft.applied.index).catch(() => undefined);
+        }
         return;
       case "change":
         return this.#change(target);

@@ -198,6 +198,8 @@ async function listen(local: IpAddress | SocketPath, accept: Accept): Promise<St
   const streams = new Set<Socket>();
   const server = createServer({ noDelay: true }, (stream) => {
     nodeScheduler.noteAccepted();
+    // After a reset, the peer's address is gone, and it would pass for the peer of a Unix socket.
+    if (!("path" in local) && stream.remoteAddress === undefined) return void stream.destroy();
     enableKeepalive(stream);
     streams.add(stream);
     stream.on("close", () => streams.delete(stream));

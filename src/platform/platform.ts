@@ -430,7 +430,8 @@ export interface CommandLine {
 export interface ProcessRequest extends CommandLine {
   /** The changes to the agent's environment. An undefined value removes a variable. */
   readonly env?: Readonly<Record<string, string | undefined>>;
-  readonly stdin?: Uint8Array;
+  /** The standard input. Parts are taken as fast as the process reads them. */
+  readonly stdin?: Uint8Array | AsyncIterable<Uint8Array>;
   /** Number of bytes to keep from the end of the combined stdout and stderr. */
   readonly outputMaxBytes: number;
   /**

@@ -60,6 +60,22 @@ export function processesConformance(subject: () => Subject): void {
       expect(withTextOutput(await run(echoStdin))).toMatchObject({ code: 0, output: "" });
     });
 
+    test("passes each part of stdin before it takes the next one", async () => {
+      let onEcho = (): void => {};
+      async function* converse(): AsyncIterable<Uint8Array> {
+        for (const text of ["one", "two"]) {
+          const echoed = new Promise<void>((resolve) => (onEcho = resolve));
+          yield Buffer.from(text);
+          await echoed;
+        }
+      }
+      const result = await run(subject().programs.echoStdin, {
+        stdin: converse(),
+        onOutput: async () => onEcho(),
+      });
+      expect(withTextOutput(result)).toMatchObject({ code: 0, output: "onetwo" });
+    });
+
     test("a program does not have to read its stdin", async () => {
       const stdin = new Uint8Array(1 << 20);
       const result = await run(subject().programs.ignoreStdin, { stdin });

@@ -4,6 +4,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import type { EventEmitter } from "node:events";
+import { pipeline } from "node:stream";
 import { startErrorText } from "../go-errors.ts";
 import { OutputTail } from "../output-tail.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "../platform.ts";
@@ -76,7 +77,8 @@ async function resultOf(
       void delivered.then(() => stream.resume());
     });
   }
-  input?.end(stdin);
+  if (stdin === undefined || stdin instanceof Uint8Array) input?.end(stdin);
+  else if (input !== undefined) pipeline(stdin, input, () => {});
 
   // A failed `kill` is reported as an error.
   child.on("error", () => {});

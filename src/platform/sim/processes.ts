@@ -7,7 +7,10 @@ import type { Clock, Processes, ProcessRequest, ProcessResult } from "../platfor
 export interface SimProcess {
   readonly argv: readonly [string, ...string[]];
   readonly env: NonNullable<ProcessRequest["env"]>;
+  /** The standard input, if the caller has passed it whole. */
   readonly stdin: Uint8Array;
+  /** The standard input, in the parts in which it arrives. */
+  readonly input: AsyncIterable<Uint8Array>;
   /** A signal that is aborted when the process is killed. Later output is ignored. */
   readonly signal: AbortSignal;
   print(output: string | Uint8Array): void;
@@ -57,7 +60,8 @@ export class SimProcesses implements Processes {
         program({
           argv,
           env,
-          stdin,
+          stdin: stdin instanceof Uint8Array ? stdin : new Uint8Array(0),
+          input: partsOf(stdin),
           signal,
           print(output) {
             const bytes = typeof output === "string" ? new TextEncoder().encode(output) : output;
@@ -91,4 +95,8 @@ export class SimProcesses implements Processes {
       signal.addEventListener("abort", cancel, { once: true });
     });
   }
+}
+
+async function* partsOf(stdin: NonNullable<ProcessRequest["stdin"]>): AsyncIterable<Uint8Array> {
+  yield* stdin instanceof Uint8Array ? [stdin] : stdin;
 }

@@ -23,8 +23,8 @@ function scripted(processes: SimProcesses): Programs {
     print(env[argv[1] ?? ""] ?? "");
     return 0;
   });
-  processes.register("echo-stdin", ({ stdin, print }) => {
-    print(stdin);
+  processes.register("echo-stdin", async ({ input, print }) => {
+    for await (const part of input) print(part);
     return 0;
   });
   processes.register("ignore-stdin", () => 0);

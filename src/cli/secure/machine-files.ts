@@ -4,7 +4,7 @@
  *
  *     {"ConfigDir": "/etc/rollcall.d", "Files": {"agent.hcl": "…", "tls/key.pem": "…"}}
  */
-import { jsonDecoder, map, struct, text } from "../../model/index.ts";
+import { bool, jsonDecoder, map, struct, text } from "../../model/index.ts";
 import { Failure } from "../base/command.ts";
 
 export interface MachineFiles {
@@ -12,15 +12,20 @@ export interface MachineFiles {
   readonly configDir: string;
   /** The content of each file, by its path within that directory. */
   readonly files: ReadonlyMap<string, string>;
+  /**
+   * Whether these are all files of the machine, so that those that were installed earlier and are
+   * missing here get deleted. An export of only the certificates is not complete.
+   */
+  readonly isComplete?: boolean;
 }
 
 const decodeDocument = jsonDecoder(
-  struct("MachineFiles", { ConfigDir: text(), Files: map(text()) }),
+  struct("MachineFiles", { ConfigDir: text(), Files: map(text()), Complete: bool() }),
   { unknown: "ignore" },
 );
 
-export const encodeMachineFiles = ({ configDir, files }: MachineFiles): string =>
-  `${JSON.stringify({ ConfigDir: configDir, Files: Object.fromEntries(files) })}\n`;
+export const encodeMachineFiles = ({ configDir, files, isComplete }: MachineFiles): string =>
+  `${JSON.stringify({ ConfigDir: configDir, Files: Object.fromEntries(files), Complete: isComplete })}\n`;
 
 /**
  * Parses the output of `encodeMachineFiles`.
@@ -41,7 +46,7 @@ export function decodeMachineFiles(json: string): MachineFiles {
   if (outside !== undefined) {
     throw new Failure(`Invalid path ${JSON.stringify(outside)}. Nothing was installed.`);
   }
-  return { configDir: document.ConfigDir, files };
+  return { configDir: document.ConfigDir, files, isComplete: document.Complete };
 }
 
 function tryDecoding(json: string): ReturnType<typeof decodeDocument> | undefined {

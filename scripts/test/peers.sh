@@ -344,6 +344,8 @@ get_guest_linux() {
 [ "${FULL_SIZE:-}" != 1 ] || provide guest-linux get_guest_linux
 
 provide_tree nspawn bookworm systemd-container libsystemd-shared libip4tc2 libkmod2 libseccomp2
+# The client for a box, and the server for the systems below, with the libraries that they lack.
+provide_tree openssh bookworm openssh-client openssh-server openssh-sftp-server libwrap0 libnsl2 libtirpc3 libedit2 libbsd0
 
 get_debian_root() {
   # A system that boots with systemd. In a mount namespace, nothing that debootstrap mounts can remain below the root.

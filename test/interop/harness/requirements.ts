@@ -54,7 +54,7 @@ const BOX_SCRIPT = fileURLToPath(new URL("../platforms/box.sh", import.meta.url)
  * The same for the machines with systemd: the tree with systemd-nspawn, and the systems that it
  * boots.
  */
-const SYSTEMD_TREES = ["nspawn", "debian-root", "debian-shop"];
+const SYSTEMD_TREES = ["nspawn", "openssh", "debian-root", "debian-shop"];
 
 /** `@module-tag` accepts no dot in a name. */
 const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {

@@ -10,6 +10,7 @@
  * @module-tag root-namespaces
  * @module-tag cgroups
  * @module-tag nspawn
+ * @module-tag openssh
  * @module-tag debian-root
  * @module-tag dpkg-deb
  * @module-tag curl

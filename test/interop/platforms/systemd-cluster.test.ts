@@ -7,6 +7,7 @@
  * @module-tag root-namespaces
  * @module-tag cgroups
  * @module-tag nspawn
+ * @module-tag openssh
  * @module-tag debian-root
  * @module-tag dpkg-deb
  * @module-tag previous-release

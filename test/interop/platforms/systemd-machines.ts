@@ -1,9 +1,10 @@
 /** Debian machines that boot with systemd, and the packages of Rollcall for them. */
+import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 import { VERSION } from "../../../src/model/version.ts";
-import { PREVIOUS_RELEASE } from "../cluster/previous-release.ts";
+import { PREVIOUS_RELEASE, runOrThrow } from "../cluster/previous-release.ts";
 import { blocksOf } from "../docs/page-blocks.ts";
 import { readGuide } from "../docs/read-guide.ts";
 import {
@@ -20,6 +21,8 @@ import { Box } from "./box.ts";
 
 const SCRIPT = fileURLToPath(new URL("systemd-machines.sh", import.meta.url));
 
+const PACKAGES_SCRIPT = new URL("../../../scripts/release/linux-packages.ts", import.meta.url).href;
+
 /** The name of the package in the guides. */
 const DEB = `rollcall_${VERSION}_amd64.deb`;
 
@@ -32,8 +35,8 @@ const PREPARE_APT = `echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/ye
 
 /**
  * Containers of systemd-nspawn in a box, with addresses of 10.0.0.0/24 on one bridge. The box is
- * the machine of the operator: there, `ssh` and `scp` reach the others, without a server for SSH. A
- * test needs the tags of a box, `nspawn` and `debian-root`.
+ * the machine of the operator: there, `ssh` logs in to the others as root, or as the user `deploy`,
+ * who may use sudo. A test needs the tags of a box, `nspawn`, `openssh` and `debian-root`.
  */
 export class SystemdMachines implements AsyncDisposable {
   readonly box: Box;
@@ -53,11 +56,10 @@ export class SystemdMachines implements AsyncDisposable {
     addresses: readonly string[],
     { system = "debian-root", cpuWeight = addresses.length + 1 } = {},
   ): Promise<SystemdMachines> {
-    const machines = new SystemdMachines(await Box.start(["nspawn"], { cpuWeight }), system);
+    const box = await Box.start(["nspawn", "openssh"], { cpuWeight });
+    const machines = new SystemdMachines(box, system);
     try {
-      await machines.box
-        .output(`for name in boot cut-power ssh scp; do ln -sf ${SCRIPT} /usr/sbin/$name; done
-      ip link add machines type bridge; ip address add 10.0.0.254/24 dev machines; ip link set machines up`);
+      await box.output(SCRIPT);
       await Promise.all(addresses.map((address) => machines.boot(address)));
       return machines;
     } catch (error) {
@@ -68,8 +70,8 @@ export class SystemdMachines implements AsyncDisposable {
 
   /** Starts a machine that is new or has been turned off. */
   async boot(address: string): Promise<void> {
-    const root = findProgram(this.#system) ?? "";
-    const machine = this.box.startProgram(["boot", address, root, join(this.box.home, address)]);
+    const layers = ["openssh", this.#system].map(findProgram).join(":");
+    const machine = this.box.startProgram(["boot", address, layers, join(this.box.home, address)]);
     this.#containers.set(address, machine);
     const readState = async (): Promise<string> =>
       machine.isRunning ? (await this.run(address, "systemctl is-system-running")).stdout : "ended";
@@ -83,7 +85,7 @@ export class SystemdMachines implements AsyncDisposable {
   /** Turns a machine off. In a `power cut`, its units get no time to stop. */
   async turnOff(address: string, how: "shutdown" | "power cut"): Promise<void> {
     await this.box.run(
-      how === "shutdown" ? `ssh ${address} systemctl poweroff` : `cut-power ${address}`,
+      how === "shutdown" ? `console ${address} systemctl poweroff` : `cut-power ${address}`,
     );
     await this.waitUntilOff(address);
   }
@@ -96,7 +98,7 @@ export class SystemdMachines implements AsyncDisposable {
 
   /** Runs a script of bash on a machine. The script ends at the first command that fails. */
   run(address: string, script: string): Promise<CommandResult> {
-    return run(this.box.command(["ssh", address, `set -eo pipefail\n${script}`]));
+    return run(this.box.command(["console", address, `set -eo pipefail\n${script}`]));
   }
 
   /**
@@ -163,8 +165,21 @@ async function build(script: string, executable: string, version: string, tools:
  * previous release.
  */
 export async function buildPackages(tool: "dpkg-deb" | "rpmbuild" = "dpkg-deb"): Promise<string> {
-  const script = new URL("../../../scripts/release/linux-packages.ts", import.meta.url).href;
-  return build(script, await buildExecutable(), `${VERSION}+checkout`, tool);
+  return build(PACKAGES_SCRIPT, await buildExecutable(), `${VERSION}+checkout`, tool);
+}
+
+/** Returns a directory with the executable and the deb of the checkout, as in a release. */
+export async function buildRelease(): Promise<string> {
+  const executable = await buildExecutable();
+  const directory = await build(PACKAGES_SCRIPT, executable, VERSION, "dpkg-deb");
+  copyFileSync(executable, join(directory, `rollcall-${VERSION}-linux-${process.arch}`));
+  await runOrThrow([
+    "sh",
+    "-ec",
+    'cd "$0"; sums=$(sha256sum *); echo "$sums" >SHA256SUMS',
+    directory,
+  ]);
+  return directory;
 }
 
 /**

@@ -5,6 +5,7 @@
  * @module-tag root-namespaces
  * @module-tag cgroups
  * @module-tag nspawn
+ * @module-tag openssh
  * @module-tag debian-shop
  * @module-tag chromium
  * @module-tag dpkg-deb

@@ -6,6 +6,7 @@
  * @module-tag root-namespaces
  * @module-tag cgroups
  * @module-tag nspawn
+ * @module-tag openssh
  * @module-tag debian-shop
  * @module-tag dpkg-deb
  * @module-tag jq

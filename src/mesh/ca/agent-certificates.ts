@@ -33,6 +33,13 @@ export interface KeyPair {
  */
 export type AgentCertificateKind = "server" | "client" | "cli";
 
+interface Lifetime {
+  /** Days from now. Without it, the certificate expires together with its issuer. */
+  readonly days?: number | undefined;
+  /** How long before now the certificate becomes valid, for machines whose clocks are behind. */
+  readonly backdatedMs?: number;
+}
+
 export interface AgentCertificateRequest {
   readonly kind: AgentCertificateKind;
   readonly datacenter: string;
@@ -73,7 +80,7 @@ type Environment = Pick<Platform, "clock" | "random">;
  */
 export function createAgentAuthority(
   platform: Environment,
-  options: {
+  options: Lifetime & {
     readonly days: number;
     readonly permittedDomains?: readonly string[];
     readonly commonName?: string;
@@ -90,14 +97,39 @@ export function createAgentAuthority(
       [COMMON_NAME, options.commonName ?? `Consul Agent CA ${decimal}`],
     ],
     publicKey,
-    ...validity(platform, options.days),
+    ...validity(platform, options),
     isAuthority: true,
     keyUsage: ["digitalSignature", "keyCertSign", "cRLSign"],
-    permittedDomains: options.permittedDomains ?? [],
+    permittedNames: { dnsNames: options.permittedDomains ?? [] },
     uris: options.uris ?? [],
   };
   const certificate = issueCertificate(content, { certificate: undefined, privateKey });
   return { certificate, privateKey: toPem(privateKey) };
+}
+
+/**
+ * Creates an authority below another one, which can sign only for the permitted names, and can sign
+ * no further authority.
+ *
+ * @throws {RollcallError} `config/invalid` if agents would not accept the certificate
+ */
+export function createAgentIntermediate(
+  platform: Environment,
+  authority: KeyPair,
+  options: Lifetime &
+    Required<Pick<CertificateContent, "permittedNames" | "excludedNames">> & {
+      readonly commonName: string;
+    },
+): KeyPair {
+  const { commonName, permittedNames, excludedNames } = options;
+  return createSigned(platform, authority, options, {
+    subject: [[COMMON_NAME, commonName]],
+    isAuthority: true,
+    pathLength: 0,
+    keyUsage: ["keyCertSign"],
+    permittedNames,
+    excludedNames,
+  });
 }
 
 /**
@@ -108,20 +140,12 @@ export function createAgentAuthority(
 export function createAgentCertificate(
   platform: Environment,
   authority: KeyPair,
-  request: AgentCertificateRequest,
+  request: Omit<AgentCertificateRequest, "days"> & Lifetime,
 ): KeyPair {
   const { kind, datacenter, domain, node = "" } = request;
-  const issuer = {
-    certificate: readCertificate(authority.certificate),
-    privateKey: readPrivateKey(authority.privateKey),
-  };
-  const { publicKey, privateKey } = generateKey();
   const name = `${kind}.${datacenter}.${domain}`;
-  const content: CertificateContent = {
-    serialNumber: platform.random.bytes(SERIAL_NUMBER_BYTES),
+  return createSigned(platform, authority, request, {
     subject: [[COMMON_NAME, name]],
-    publicKey,
-    ...validity(platform, request.days),
     isAuthority: false,
     keyUsage: ["digitalSignature", "keyEncipherment"],
     ...KINDS[kind],
@@ -135,6 +159,26 @@ export function createAgentCertificate(
       ...(request.ipAddresses ?? []).map(canonicalIp),
       ...(KINDS[kind].ipAddresses ?? []),
     ],
+  });
+}
+
+/** Creates a key, and a certificate for it that the authority signs. */
+function createSigned(
+  platform: Environment,
+  authority: KeyPair,
+  lifetime: Lifetime,
+  fields: Omit<CertificateContent, "serialNumber" | "publicKey" | "notBeforeMs" | "notAfterMs">,
+): KeyPair {
+  const issuer = {
+    certificate: readCertificate(authority.certificate),
+    privateKey: readPrivateKey(authority.privateKey),
+  };
+  const { publicKey, privateKey } = generateKey();
+  const content: CertificateContent = {
+    ...fields,
+    serialNumber: platform.random.bytes(SERIAL_NUMBER_BYTES),
+    publicKey,
+    ...validity(platform, lifetime, readAuthorityLimits(issuer.certificate).notAfterMs),
   };
   checkAcceptance(platform, content, issuer);
   return { certificate: issueCertificate(content, issuer), privateKey: toPem(privateKey) };
@@ -202,10 +246,12 @@ function isInAny(domains: readonly string[], name: string): boolean {
 
 function validity(
   { clock }: Environment,
-  days: number,
+  { days, backdatedMs = 0 }: Lifetime,
+  issuerEndMs = 0,
 ): Pick<CertificateContent, "notBeforeMs" | "notAfterMs"> {
-  const notBeforeMs = Math.floor(clock.wallMs() / 1000) * 1000;
-  return { notBeforeMs, notAfterMs: notBeforeMs + days * DAY_MS };
+  const nowMs = Math.floor(clock.wallMs() / 1000) * 1000;
+  const notAfterMs = days === undefined ? issuerEndMs : nowMs + days * DAY_MS;
+  return { notBeforeMs: nowMs - backdatedMs, notAfterMs };
 }
 
 function canonicalIp(text: string): string {

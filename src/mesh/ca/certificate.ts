@@ -68,9 +68,17 @@ export interface CertificateContent {
   readonly dnsNames?: readonly string[];
   readonly ipAddresses?: readonly string[];
   readonly uris?: readonly string[];
-  /** Domains to which an authority is limited. Default: no limit. */
-  readonly permittedDomains?: readonly string[];
+  /** The names for which an authority may sign. A kind of name that isn't listed has no limit. */
+  readonly permittedNames?: Names;
+  /** The names for which it may not sign, even if they are permitted. */
+  readonly excludedNames?: Names;
 }
+
+/**
+ * Names by their kind. In a name constraint, a DNS name includes all names below it, an IP address
+ * has a prefix length, and a URI is only a host (RFC 5280 §4.2.1.10).
+ */
+type Names = Pick<CertificateContent, "dnsNames" | "ipAddresses" | "uris">;
 
 export interface Issuer {
   /** The issuer's certificate. Undefined if the new certificate signs itself. */
@@ -193,8 +201,7 @@ function encodeExtensions(
   subjectKeyId: ArrayBuffer,
   authorityKeyId: ArrayBuffer | undefined,
 ): Extension[] {
-  const { extendedKeyUsage = [], dnsNames = [], ipAddresses = [], uris = [] } = content;
-  const { permittedDomains = [], pathLength } = content;
+  const { extendedKeyUsage = [], permittedNames = {}, excludedNames = {}, pathLength } = content;
 
   const usage = content.keyUsage.reduce((flags, name) => flags | KeyUsageFlags[name], 0);
   const extensions = [critical(id_ce_keyUsage, new KeyUsage(usage))];
@@ -212,26 +219,32 @@ function encodeExtensions(
   add(id_ce_subjectKeyIdentifier, new SubjectKeyIdentifier(subjectKeyId));
   if (authorityKeyId !== undefined) extensions.push(encodeAuthorityKeyId(authorityKeyId));
 
-  const names = [
-    ...dnsNames.map((dNSName) => new GeneralName({ dNSName })),
-    ...ipAddresses.map((iPAddress) => new GeneralName({ iPAddress })),
-    ...uris.map((uniformResourceIdentifier) => new GeneralName({ uniformResourceIdentifier })),
-  ];
+  const names = encodeNames(content);
   if (names.length > 0) {
     // The names must be a critical extension if the subject is empty (RFC 5280 §4.2.1.6).
     const encode = content.subject.length === 0 ? critical : extension;
     extensions.push(encode(id_ce_subjectAltName, new SubjectAlternativeName(names)));
   }
 
-  if (permittedDomains.length > 0) {
-    const subtrees = permittedDomains.map(
-      (dNSName) => new GeneralSubtree({ base: new GeneralName({ dNSName }) }),
-    );
-    const permittedSubtrees = new GeneralSubtrees(subtrees);
-    extensions.push(critical(id_ce_nameConstraints, new NameConstraints({ permittedSubtrees })));
+  const [permitted, excluded] = [permittedNames, excludedNames].map((limit) => {
+    const subtrees = encodeNames(limit).map((base) => new GeneralSubtree({ base }));
+    return subtrees.length === 0 ? undefined : new GeneralSubtrees(subtrees);
+  });
+  if (permitted !== undefined || excluded !== undefined) {
+    const limits = new NameConstraints({
+      ...(permitted && { permittedSubtrees: permitted }),
+      ...(excluded && { excludedSubtrees: excluded }),
+    });
+    extensions.push(critical(id_ce_nameConstraints, limits));
   }
   return extensions;
 }
+
+const encodeNames = ({ dnsNames = [], ipAddresses = [], uris = [] }: Names): GeneralName[] => [
+  ...dnsNames.map((dNSName) => new GeneralName({ dNSName })),
+  ...ipAddresses.map((iPAddress) => new GeneralName({ iPAddress })),
+  ...uris.map((uniformResourceIdentifier) => new GeneralName({ uniformResourceIdentifier })),
+];
 
 function encodeAuthorityKeyId(id: ArrayBuffer): Extension {
   const keyIdentifier = new KeyIdentifier(id);

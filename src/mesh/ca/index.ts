@@ -1,4 +1,8 @@
-export { createAgentAuthority, createAgentCertificate } from "./agent-certificates.ts";
+export {
+  createAgentAuthority,
+  createAgentCertificate,
+  createAgentIntermediate,
+} from "./agent-certificates.ts";
 export type {
   AgentCertificateKind,
   AgentCertificateRequest,

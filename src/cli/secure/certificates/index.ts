@@ -1,0 +1,7 @@
+export {
+  AUTHORITY_DAYS,
+  createAuthority,
+  createIntermediate,
+  issueCertificate,
+  type CertificateRequest,
+} from "./issue.ts";

@@ -3004,6 +3004,8 @@ export interface CertificateExpiry {
   readonly Subject: string;
   /** Seconds until expiry, according to the server's clock. Negative once expired. */
   readonly SecondsLeft: number;
+  /** Seconds for which the certificate was issued. 0 for mesh certificates. */
+  readonly LifetimeSeconds: number;
 }
 
 export interface ChangeAuthor {

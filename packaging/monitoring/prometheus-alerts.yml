@@ -95,10 +95,15 @@ groups:
           summary: The newest backup is older than three times `backup.interval`
           runbook: docs/runbooks/failed-backups.md
       - alert: RollcallAgentCertificateExpires
-        expr: min by (instance) (consul_agent_tls_cert_expiry / 86400) < 14
+        # In the last quarter of its lifetime, but at least 14 and at most 90 days ahead.
+        expr: |
+          min by (instance) (
+            consul_agent_tls_cert_expiry / 86400 < 14
+            or consul_agent_tls_cert_expiry / 86400 < clamp_max(consul_agent_tls_cert_lifetime / 86400 / 4, 90)
+          )
         labels: { severity: ticket }
         annotations:
-          summary: "The certificate for {{ $labels.instance }} expires within 14 days"
+          summary: "The certificate for {{ $labels.instance }} expires in {{ $value | printf \"%.0f\" }} days"
           runbook: docs/runbooks/renew-certificates.md
       - alert: RollcallMeshRootExpires
         expr: min(consul_mesh_active_root_ca_expiry / 86400) < 30

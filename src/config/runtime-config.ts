@@ -107,6 +107,8 @@ export interface TlsConfig {
   };
   readonly https: TlsSettings;
   readonly grpc: TlsSettings;
+  /** The keys whose certificates all connections refuse, as SHA-256 hashes in hexadecimal. */
+  readonly revokedKeys: readonly string[];
   /** Whether checks use the agent's certificates. */
   readonly isUsedForChecks: boolean;
   /** The name that such checks expect in certificates. */

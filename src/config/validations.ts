@@ -118,6 +118,11 @@ const RULES: readonly Rule[] = [
     if (unknown === undefined) return undefined;
     return `tls_ecdh_curves: unsupported curve ${goQuote(unknown)}, please specify some of [${ECDH_CURVES.join(", ")}]`;
   },
+  ({ tls }) => {
+    const bad = tls.revokedKeys.find((id) => !/^[\da-f]{64}$/.test(id));
+    if (bad === undefined) return undefined;
+    return `revoked_keys: ${goQuote(bad)} must be a public key's SHA-256 hash, as 64 lowercase hexadecimal digits`;
+  },
   ({ skipRecordTypes }) =>
     skipRecordTypes.every(isLaterRecordType)
       ? undefined

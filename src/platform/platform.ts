@@ -6,6 +6,7 @@
  * deterministic one. Both pass the tests of `conformance.ts`, which check the contracts in this
  * file.
  */
+import type { X509Certificate } from "node:crypto";
 import type { HeapProfiler, Profiler } from "node:inspector";
 import type { Duplex } from "node:stream";
 import type { Scheduler } from "./scheduler.ts";
@@ -261,6 +262,16 @@ export interface TlsOptions {
   readonly alpn?: readonly string[];
   /** Whether the peer is trusted, with the same effect as in `TlsServerOptions`. */
   readonly isPeerTrusted?: boolean;
+  /** Called at the end of the handshake, which fails with the error that this function throws. */
+  readonly admit?: (peer: TlsPeer) => void;
+}
+export interface TlsPeer {
+  /** The encrypted connection. */
+  readonly stream: Duplex;
+  /** All certificates that the peer has sent, its own first. */
+  readonly certificates: readonly X509Certificate[];
+  /** Whether the peer resumed a session. Then only its own certificate is known. */
+  readonly isResumed: boolean;
 }
 export interface AcceptedTls {
   readonly stream: Duplex;
@@ -285,6 +296,8 @@ export interface TlsServerOptions {
    * certificate is still verified, but a hostile one can block the process for seconds.
    */
   readonly isPeerTrusted?: boolean;
+  /** Called at the end of the handshake, which fails with the error that this function throws. */
+  readonly admit?: (peer: TlsPeer) => void;
 }
 export interface NetworkInterface {
   readonly name: string;

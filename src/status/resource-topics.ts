@@ -141,12 +141,22 @@ const CERTIFICATES = {
   ],
 } as const;
 
+/**
+ * A certificate that lasts for years is a problem this many days before it expires, because nobody
+ * is used to renewing it. A shorter one is a problem in the last quarter of its lifetime.
+ */
+const EARLY_WARNING_DAYS = 90;
+
 function judgeExpiries(reports: readonly ServerReport[]): Findings {
   const expiries = reports
     .flatMap(({ Name, Expiries }) => (Expiries ?? []).map((expiry) => ({ ...expiry, Name })))
     .toSorted((a, b) => a.SecondsLeft - b.SecondsLeft)
-    .map(({ Kind, Subject, SecondsLeft, Name }) => {
-      const [noun, warningDays, runbook] = CERTIFICATES[Kind as keyof typeof CERTIFICATES];
+    .map(({ Kind, Subject, SecondsLeft, LifetimeSeconds, Name }) => {
+      const [noun, leastDays, runbook] = CERTIFICATES[Kind as keyof typeof CERTIFICATES];
+      const warningDays = Math.max(
+        leastDays,
+        Math.min(EARLY_WARNING_DAYS, LifetimeSeconds / DAY_S / 4),
+      );
       const days = Math.floor(SecondsLeft / DAY_S);
       const when = ["within a day", "in 1 day"][days] ?? `in ${days} days`;
       const subject = `The ${noun}${Kind === "agent" ? ` for ${Name}` : Subject && ` ${Subject}`}`;

@@ -25,8 +25,12 @@ const report = (fields: Partial<ServerReport>) => ({
     Servers: [{ Name: "s1", Error: "", DataDir: "", StateSizeBytes: 0, ...fields }],
   }),
 });
-const expiry = (Kind: "agent" | "mesh-signing", days: number) =>
-  report({ Expiries: [{ Kind, Subject: "", SecondsLeft: days * 86_400 }] });
+const expiry = (Kind: "agent" | "mesh-signing", days: number, lifetimeDays = 0) =>
+  report({
+    Expiries: [
+      { Kind, Subject: "", SecondsLeft: days * 86_400, LifetimeSeconds: lifetimeDays * 86_400 },
+    ],
+  });
 const member = (Status: number, Tags: object) => ({
   members: fact([{ Name: "a", Addr: "10.0.0.9", Status, Tags }]),
 });
@@ -64,6 +68,11 @@ test.for<[topic: string, expected: string, facts: Partial<Facts>]>([
   ["Certificates", "warning The certificate for s1 expires in 13 days", expiry("agent", 13.9)],
   ["Certificates", "critical The certificate for s1 expires in 1 day", expiry("agent", 1)],
   ["Certificates", "critical The certificate for s1 has expired", expiry("agent", -1)],
+  ["Certificates", "ok", expiry("agent", 90, 3650)],
+  ["Certificates", "warning The certificate for s1 expires in 89 days", expiry("agent", 89, 3650)],
+  ["Certificates", "warning The certificate for s1 expires in 89 days", expiry("agent", 89, 365)],
+  // A program that issues certificates for 90 days usually renews them 30 days ahead.
+  ["Certificates", "ok", expiry("agent", 29, 90)],
   ["Certificates", "ok", expiry("mesh-signing", 4)],
   [
     "Certificates",

@@ -6,6 +6,7 @@ export {
   tryCertificates,
   type CertificateFault,
 } from "./try-certificates.ts";
+export { publicKeyId } from "./revoked-keys.ts";
 export type { AutoCertificate } from "./auto-certificate.ts";
 export {
   parseValidity,

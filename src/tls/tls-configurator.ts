@@ -2,7 +2,8 @@
  * TLS of an agent: its certificates, and the handshakes of all connections that use them. Only this
  * module knows the `verify_*` settings (Consul: tlsutil/config.go).
  *
- * New handshakes use the files that were loaded last; open connections continue.
+ * New handshakes use the files that were loaded last. Open connections continue, unless the new
+ * settings could refuse them.
  */
 import type { Duplex } from "node:stream";
 import { getOrCreate } from "../collections/index.ts";
@@ -27,6 +28,7 @@ import { asksForName, firstRecordType, HANDSHAKE_RECORD } from "./first-record.t
 import { HandshakeLog } from "./handshake-log.ts";
 import { startHandshake } from "./handshakes.ts";
 import { hasPoolProof, poolProofOf, type GossipPool } from "./pool-proof.ts";
+import { RevokedKeys } from "./revoked-keys.ts";
 import { withAutoCertificate, type AutoCertificate } from "./auto-certificate.ts";
 import { readTlsFiles, type LoadedTls, type TlsFiles } from "./tls-files.ts";
 
@@ -109,6 +111,7 @@ interface Incoming {
 export class TlsConfigurator {
   readonly #options: TlsConfiguratorOptions;
   readonly #log: HandshakeLog;
+  readonly #revoked: RevokedKeys;
   readonly #listeners = { dialer: new Set<() => void>(), acceptor: new Set<() => void>() };
   #files: LoadedTls;
   #issued: AutoCertificate | undefined;
@@ -138,6 +141,7 @@ export class TlsConfigurator {
     this.#options = options;
     this.#files = options.loaded;
     this.#loaded = options.loaded;
+    this.#revoked = new RevokedKeys(options.loaded.settings.revokedKeys);
     this.#log = new HandshakeLog(options.platform.clock, options.logger.named("tls"));
     const isRequired = (): boolean => this.#loaded.settings.rpc.verifyIncoming;
     this.rpc = {
@@ -189,6 +193,7 @@ export class TlsConfigurator {
     const previous = this.#loaded;
     this.#files = loaded;
     this.#loaded = this.#issued === undefined ? loaded : withAutoCertificate(loaded, this.#issued);
+    this.#revoked.replace(loaded.settings.revokedKeys);
     for (const side of ["dialer", "acceptor"] as const) {
       if (!isStricter(side, previous, this.#loaded)) continue;
       for (const listener of this.#listeners[side]) listener();
@@ -227,6 +232,7 @@ export class TlsConfigurator {
       serverName: this.#serverName(this.#options.config.datacenter),
       skipVerify: !isConfigured && (isExpired || context.ca === undefined),
       acceptsAnyName: !settings.rpc.verifyServerHostname,
+      admit: this.#revoked.admit,
     };
     return network.secure(stream, { signal, tls });
   }
@@ -243,7 +249,8 @@ export class TlsConfigurator {
     protocol: string,
     signal: AbortSignal,
   ): Promise<Duplex> {
-    const tls = { context: this.#loaded.rpc.context, serverName, alpn: [protocol] };
+    const { context } = this.#loaded.rpc;
+    const tls = { context, serverName, alpn: [protocol], admit: this.#revoked.admit };
     return this.#options.platform.network.connect(gateway, { signal, tls });
   }
 
@@ -300,7 +307,7 @@ export class TlsConfigurator {
   checkOptions(): TlsOptions {
     const { settings, rpc } = this.#loaded;
     if (!settings.isUsedForChecks) return {};
-    return { context: rpc.context, serverName: settings.serverName };
+    return { context: rpc.context, serverName: settings.serverName, admit: this.#revoked.admit };
   }
 
   async #acceptRpc(
@@ -354,6 +361,7 @@ export class TlsConfigurator {
     const tls = {
       context: requiresCertificate ? this.#withMesh(context) : context,
       requiresCertificate,
+      admit: this.#revoked.admit,
       isPeerTrusted:
         port === "RPC" &&
         this.pool !== undefined &&
@@ -484,7 +492,13 @@ export class TlsConfigurator {
     stream.write(TLS_BYTE);
     const serverName = this.#serverName(datacenter);
     const acceptsAnyName = !settings.rpc.verifyServerHostname;
-    const tls = { context: rpc.context, serverName, acceptsAnyName, ...this.#poolOptions(address) };
+    const tls = {
+      context: rpc.context,
+      serverName,
+      acceptsAnyName,
+      admit: this.#revoked.admit,
+      ...this.#poolOptions(address),
+    };
     try {
       return await platform.network.secure(stream, { signal, tls });
     } catch (error) {

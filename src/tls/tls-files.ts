@@ -21,6 +21,7 @@ export interface CertificateInfo {
   readonly file: string;
   readonly subject: string;
   readonly expiresAtWallMs: number;
+  readonly lifetimeMs: number;
 }
 
 export interface TlsFiles {
@@ -225,6 +226,7 @@ export function certificatesIn(pem: string, file: string): readonly CertificateI
     file,
     subject: nameOf(certificate),
     expiresAtWallMs: parseValidity(certificate.validTo),
+    lifetimeMs: parseValidity(certificate.validTo) - parseValidity(certificate.validFrom),
   }));
 }
 

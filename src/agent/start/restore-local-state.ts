@@ -100,13 +100,16 @@ function reportGauges(base: Base, { pools, role }: Cluster, { antiEntropy }: Reg
 }
 
 /**
- * Returns a gauge of the seconds until the agent's certificate expires. Consul has had a gauge with
- * this name since version 1.10.
+ * Returns the seconds until the agent's certificate expires, under Consul's name for that gauge,
+ * and the seconds for which it was issued.
  */
 function expiryGauges({ clock }: Platform, { current }: TlsConfigurator): readonly Gauge[] {
   const { hasCertificate, certificates } = current.rpc;
   const [own] = certificates;
   if (!hasCertificate || own === undefined) return [];
   const leftS = Math.max(0, Math.floor((own.expiresAtWallMs - clock.wallMs()) / 1000));
-  return [{ name: "agent.tls.cert.expiry", value: leftS }];
+  return [
+    { name: "agent.tls.cert.expiry", value: leftS },
+    { name: "agent.tls.cert.lifetime", value: Math.floor(own.lifetimeMs / 1000) },
+  ];
 }

@@ -105,6 +105,7 @@ members.indirect gauge Live agents that get no direct response from another live
 members.wrong_clock gauge Live servers whose clock differs from the majority by more than a minute. Servers only.
 agent.sync.refused gauge This agent's services, checks and node data that the servers refuse to update, for example because a token has expired.
 agent.tls.cert.expiry gauge Time until the certificate in \`cert_file\` expires, in seconds.
+agent.tls.cert.lifetime gauge Time for which that certificate was issued, in seconds.
 api.http sample Time to serve an HTTP request, in ms, by \`method\` and \`path\`.
 agent.cache.outdated counter Results served from the [agent cache](../services/agent-cache.md) while no server could confirm them.
 client.rpc counter Requests that this agent sent to servers.

@@ -127,6 +127,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
       "ca_file ca_path cert_file key_file tls_min_version tls_cipher_suites verify_incoming use_auto_cert",
     ),
     ...words("defaults internal_rpc https grpc").map((block) => `tls.${block}.tls_ecdh_curves`),
+    "revoked_keys",
   ],
   "test/sim/agent/later-consul.test.ts": ["skip_record_types"],
   "src/agent/start/reload-config.test.ts": ["enable_debug"],

@@ -15,6 +15,9 @@ const Expiry = struct("CertificateExpiry", {
   SecondsLeft: int({
     description: "Seconds until expiry, according to the server's clock. Negative once expired.",
   }),
+  LifetimeSeconds: int({
+    description: "Seconds for which the certificate was issued. 0 for mesh certificates.",
+  }),
 });
 
 const LostService = struct("LostService", {

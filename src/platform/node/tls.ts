@@ -2,6 +2,7 @@
  * TLS clients and servers. Uses the system's certificate authorities, which Node does not read, and
  * Go's error texts.
  */
+import type { X509Certificate } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Duplex } from "node:stream";
@@ -15,7 +16,13 @@ import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
 import { authorityBlocks, certificateBlocks, chainBlocks, normalizePrivateKey } from "./pem.ts";
 import { RecordLimit } from "./record-limit.ts";
-import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
+import type {
+  AcceptedTls,
+  TlsContext,
+  TlsOptions,
+  TlsPeer,
+  TlsServerOptions,
+} from "../platform.ts";
 
 const NOT_VERIFIED = "tls: failed to verify certificate: ";
 const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
@@ -76,12 +83,22 @@ export async function secure(
         ? create(stream)
         : withHandshakeLimits(stream, "SERVER", create);
     await handshake(secured, options, signal);
+    options.admit?.(peerOf(secured));
     limitRecords(secured);
     return secured;
   } catch (error) {
     stream.destroy();
     throw error;
   }
+}
+
+/** Call this once for a connection: Node returns the issuers only the first time. */
+function peerOf(secured: TLSSocket): TlsPeer {
+  const certificates: X509Certificate[] = [];
+  for (let one = secured.getPeerX509Certificate(); one; one = one.issuerCertificate) {
+    certificates.push(one);
+  }
+  return { stream: secured, certificates, isResumed: secured.isSessionReused() };
 }
 
 /**
@@ -295,7 +312,7 @@ function limitRecords(secured: TLSSocket): void {
  */
 export async function secureAccepted(
   stream: Duplex,
-  { context, requiresCertificate, alpn, isPeerTrusted = false }: TlsServerOptions,
+  { context, requiresCertificate, alpn, isPeerTrusted = false, admit }: TlsServerOptions,
   signal: AbortSignal,
 ): Promise<AcceptedTls> {
   try {
@@ -313,9 +330,10 @@ export async function secureAccepted(
     const create = (socket: Duplex): TLSSocket => new TLSSocket(socket, settings);
     const isCheap = isPeerTrusted || (!requiresCertificate && hasFinalHello(stream));
     const secured = isCheap ? create(stream) : withHandshakeLimits(stream, "CLIENT", create);
-    await serverHandshake(secured, requiresCertificate, signal);
+    const peer = await serverHandshake(secured, requiresCertificate, signal);
+    admit?.(peer);
     limitRecords(secured);
-    const certificate = secured.getPeerX509Certificate();
+    const [certificate] = peer.certificates;
     return {
       stream: secured,
       protocol: typeof secured.alpnProtocol === "string" ? secured.alpnProtocol : "",
@@ -332,7 +350,7 @@ function serverHandshake(
   secured: TLSSocket,
   requiresCertificate: boolean,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<TlsPeer> {
   return new Promise((resolve, reject) => {
     let isSettled = false;
     // `fail` is also called when the connection closes after a successful handshake. It then
@@ -362,10 +380,11 @@ function serverHandshake(
     });
     secured.on("secure", () => {
       settled();
-      const refused = requiresCertificate ? clientCertificateError(secured) : undefined;
+      const peer = peerOf(secured);
+      const refused = requiresCertificate ? clientCertificateError(secured, peer) : undefined;
       if (refused === undefined) {
         isSettled = true;
-        resolve();
+        resolve(peer);
       } else {
         fail(refused);
         secured.destroy();
@@ -382,10 +401,12 @@ function serverHandshake(
  * only a missing one during the handshake; Node's own TLS server asks for the result of the
  * verification in the same way, but accepts no streams with their deadlines.
  */
-function clientCertificateError(secured: TLSSocket): string | undefined {
-  const certificate = secured.getPeerX509Certificate();
+function clientCertificateError(
+  secured: TLSSocket,
+  { certificates: [certificate], isResumed }: TlsPeer,
+): string | undefined {
   if (certificate === undefined) return "tls: client didn't provide a certificate";
-  if (secured.isSessionReused() && Date.parse(certificate.validTo) <= nodeClock.wallMs()) {
+  if (isResumed && Date.parse(certificate.validTo) <= nodeClock.wallMs()) {
     return NOT_VERIFIED + EXPIRED;
   }
   const error = verificationErrorOf(secured);

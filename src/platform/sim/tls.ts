@@ -81,6 +81,7 @@ export async function secureSimulated(
       certificate: server.requiresCertificate ? (context.cert ?? "") : "",
     };
     stream.write(handshakeRecord(answer));
+    options.admit?.({ stream, certificates: chain, isResumed: false });
     return stream;
   } catch (error) {
     stream.destroy();
@@ -95,7 +96,7 @@ export async function secureSimulated(
  */
 export async function secureAcceptedSimulated(
   stream: Duplex,
-  { context, requiresCertificate, alpn }: TlsServerOptions,
+  { context, requiresCertificate, alpn, admit }: TlsServerOptions,
   { signal, nowMs }: { readonly signal: AbortSignal; readonly nowMs: () => number },
 ): Promise<AcceptedTls> {
   try {
@@ -125,6 +126,7 @@ export async function secureAcceptedSimulated(
       const failure = chainError(chain, context, nowMs(), "client");
       if (failure !== undefined) throw new RollcallError("net/dial", verificationText(failure));
     }
+    admit?.({ stream, certificates: chain, isResumed: false });
 
     return {
       stream,

@@ -127,16 +127,17 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     Receivers: notifications.receivers?.states() ?? [],
     ...(notifications.receivers?.role ?? NO_ROLE),
     Expiries: [
-      ...certificates.map(({ subject, expiresAtWallMs }, at) => ({
+      ...certificates.map(({ subject, expiresAtWallMs, lifetimeMs }, at) => ({
         Kind: hasCertificate && at === 0 ? ("agent" as const) : ("agent-ca" as const),
         Subject: subject,
         SecondsLeft: Math.floor((expiresAtWallMs - wallMs) / 1000),
+        LifetimeSeconds: Math.floor(lifetimeMs / 1000),
       })),
       ...(mesh === undefined
         ? []
         : ([
-            { Kind: "mesh-root", Subject: "", SecondsLeft: mesh.rootS },
-            { Kind: "mesh-signing", Subject: "", SecondsLeft: mesh.signingS },
+            { Kind: "mesh-root", Subject: "", SecondsLeft: mesh.rootS, LifetimeSeconds: 0 },
+            { Kind: "mesh-signing", Subject: "", SecondsLeft: mesh.signingS, LifetimeSeconds: 0 },
           ] as const)),
     ],
   };

@@ -211,6 +211,28 @@ test("each condition of a server raises its alert, and a short one raises none",
   expect(code, stdout + stderr).toBe(0);
 });
 
+test("a certificate raises its alert 90 days ahead, unless it lasts less than a year", async () => {
+  const file = join(createDirectory(), "alerts.test.json");
+  const days = { early: [91, 3650], long: [89, 3650], renewed: [29, 90], short: [13, 30] };
+  const input_series = Object.entries(days).flatMap(([instance, pair]) =>
+    ["expiry", "lifetime"].map((name, at) => ({
+      series: `consul_agent_tls_cert_${name}{instance="${instance}"}`,
+      values: `${(pair[at] ?? 0) * 86_400}x2`,
+    })),
+  );
+  const promql_expr_test = [
+    {
+      expr: 'count by (instance) (ALERTS{alertname="RollcallAgentCertificateExpires"})',
+      eval_time: "1m",
+      exp_samples: ["long", "short"].map((one) => ({ labels: `{instance="${one}"}`, value: 1 })),
+    },
+  ];
+  const tests = [{ interval: "1m", input_series, promql_expr_test }];
+  writeFileSync(file, JSON.stringify({ rule_files: [`${FILES}prometheus-alerts.yml`], tests }));
+  const { code, stdout, stderr } = await run(["promtool", "test", "rules", file]);
+  expect(code, stdout + stderr).toBe(0);
+});
+
 test("promtool accepts the metrics, except for the names that Consul chose", async () => {
   const { body } = await cluster.agent("s1").request("/v1/agent/metrics?format=prometheus");
   const { stderr } = await run(["promtool", "check", "metrics"], body);

@@ -3,11 +3,13 @@
  *
  * @module-tag ci
  */
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { expect, test, vi } from "vitest";
 import { loadConfig } from "../../../src/config/index.ts";
 import type { TlsContext } from "../../../src/platform/index.ts";
 import { simPlatform } from "../../../src/platform/sim/index.ts";
+import { publicKeyId } from "../../../src/tls/index.ts";
 import { pem } from "../../../src/tls/testkit.ts";
 import { startTestAgent, writeFile } from "../../../src/agent/testkit.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
@@ -68,6 +70,26 @@ test("tls.defaults.verify_incoming requires a client certificate on all ports", 
   const hcl = `tls { defaults { ${FILES} verify_incoming = true } }`;
   expect(await accepting(hcl)).toEqual([]);
   expect(await accepting(hcl, CLIENT)).toEqual(LISTENERS);
+});
+
+test("revoked_keys applies to all ports, from the start and after a reload", async () => {
+  const hcl = `tls { defaults { ${FILES} verify_incoming = true } }`;
+  const revoked = `revoked_keys = ["${publicKeyId(new X509Certificate(pem("client.pem")))}"]`;
+  expect(await accepting(`${hcl} ${revoked}`, CLIENT)).toEqual([]);
+
+  await using agent = await start(`ports { https = 8501, grpc_tls = 8503 } ${hcl}`, [
+    ...SERVER,
+    "-config-dir=/ca",
+  ]);
+  const reload = async (text: string) => {
+    await writeFile(agent.platform, "/ca/revoked.hcl", text);
+    await agent.platform.clock.until(agent.agent.reload());
+  };
+  await expect(reload('revoked_keys = ["AB:CD"]')).rejects.toThrow(
+    "64 lowercase hexadecimal digits",
+  );
+  await reload(revoked);
+  for (const one of LISTENERS) expect(await accepts(agent, one, CLIENT), one).toBe(false);
 });
 
 test("the older verify_incoming does not apply to the gRPC port, as in Consul", async () => {

@@ -18,6 +18,7 @@ const SERVER = "10.0.0.1";
 const CLIENT = "10.0.0.2";
 const MANAGEMENT = "11111111-2222-4333-8444-555555555555";
 const FILE = "/data/auto-config.json";
+const JWT_LIFE_MS = 1_000_000_000;
 const LEAF_LIFE_MS = 72 * 3_600_000;
 
 let world: SimWorld;
@@ -33,7 +34,7 @@ beforeEach(async () => {
     }
   }
   const iat = Math.floor(world.clock.wallMs() / 1000);
-  const claims = { node: "n2", iat, exp: iat + 1_000_000 };
+  const claims = { node: "n2", iat, exp: iat + JWT_LIFE_MS / 1000 };
   await writeFile(machines.client, "/jwt", `${signJwt(claims)}\n`);
 });
 afterEach(() => world[Symbol.asyncDispose]());
@@ -93,7 +94,7 @@ test("waits for a server, joins with the received settings, and starts again whi
   await expectRegistered(await startServer());
 });
 
-test("renews its certificate with its token, and after it has expired with the JWT", async () => {
+test("renews its certificate with its token, also after it and the JWT have expired", async () => {
   const server = await startServer();
   const client = await world.clock.until(startClient(), 60_000);
   await expectRegistered(server);
@@ -107,12 +108,42 @@ test("renews its certificate with its token, and after it has expired with the J
   expect(client.lines.join("\n")).toContain("TLS certificate renewed");
   await stop(client);
 
-  world.clock.jumpWall(LEAF_LIFE_MS);
+  world.clock.jumpWall(JWT_LIFE_MS + LEAF_LIFE_MS);
   const restarted = await world.clock.until(startClient());
   await expectRegistered(server);
   expect(await storedCertificate()).not.toBe(second);
-  // The servers have sent another token too.
-  expect(restarted.agent.config.tokens.agent).not.toBe(agent);
+  expect(restarted.agent.config.tokens.agent).toBe(agent);
+  expect((await restarted.call("GET /v1/catalog/nodes")).status).toBe(200);
+});
+
+test.each([
+  ["stays out after its JWT has expired", JWT_LIFE_MS + LEAF_LIFE_MS, 500],
+  ["joins again with a valid JWT", LEAF_LIFE_MS, 200],
+])("with an expired certificate and a deleted token, %s", async (_, pauseMs, status) => {
+  const server = await startServer();
+  const client = await world.clock.until(startClient(), 60_000);
+  const secret = client.agent.config.tokens.agent;
+  await stop(client);
+  const token = await server.json<{ AccessorID: string }>("GET /v1/acl/token/self", "", secret);
+  await server.json(`DELETE /v1/acl/token/${token.AccessorID}`);
+
+  world.clock.jumpWall(pauseMs);
+  const restarted = await world.clock.until(startClient());
+  await world.clock.run(40_000);
+  expect((await restarted.call("GET /v1/catalog/nodes")).status).toBe(status);
+});
+
+test("the server issues no certificate for a token that auto_config has not created", async () => {
+  const server = await startServer();
+  const body = '{"Local":true,"NodeIdentities":[{"NodeName":"n2","Datacenter":"dc1"}]}';
+  const { SecretID } = await server.json<{ SecretID: string }>("PUT /v1/acl/token", body);
+  const hcl = `auto_encrypt { tls = true } acl { tokens { agent = "${SecretID}" } }`;
+  const spec = { hcl, host: CLIENT, platform: machines.client, isServer: false, peers: [SERVER] };
+  const client = world.add("n2", spec);
+  void client.start();
+  await world.clock.run(5000);
+  expect(client.isUp).toBe(false);
+  expect(client.lines.join("\n")).toContain("AutoEncrypt.AllowTLS must be enabled");
 });
 
 test("requests its configuration again if the stored one is that of another node", async () => {

@@ -3,7 +3,8 @@
  * its certificate, its token, the gossip key and further settings (Consul docs: `auto_config`).
  *
  * The token is used once. The agent stores the reply, and renews its certificate with the token
- * that it received. Only if the certificate has expired, it requests everything again.
+ * that it received. It requests everything again only if the certificate has expired and the
+ * servers issue no new one for that token.
  */
 import type { LoadedConfig, ReceivedSettings, RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -56,13 +57,11 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
     random: platform.random,
     logger,
     request: async (isExpired, signal) => {
-      const isRenewal = response !== undefined && !isExpired;
-      const next = isRenewal
-        ? await renewCertificate(options, response as AutoConfigResponse, signal)
-        : await requestConfiguration(options, signal);
+      const renewed = response && (await renew(options, response, isExpired, signal));
+      const next = renewed ?? (isExpired ? await requestConfiguration(options, signal) : undefined);
       if (next === undefined) return undefined;
 
-      const isChange = response !== undefined && !isRenewal;
+      const isChange = response !== undefined && renewed === undefined;
       const isFirst = response === undefined;
       response = next;
       await file.write(next).catch((error: unknown) => {
@@ -73,9 +72,7 @@ export async function startAutoConfig(given: AutoConfigOptions): Promise<AutoCon
       if (isChange) onChange();
       return certificateOf(next, tls.loaded);
     },
-    // The request for a renewal authenticates with the current certificate. So a certificate that
-    // the servers refuse can only be replaced after it has expired.
-    isRefused: () => false,
+    isRefused: () => tls.isIssuedRefused,
     use: (issued) => tls.useAutoCertificate(issued),
     onWaiting,
     failureText: "No server successfully responded to the auto-config request",
@@ -132,7 +129,45 @@ async function readIntroToken(
   return undefined;
 }
 
-async function renewCertificate(
+/** Returns the response with a new certificate; undefined if no server has issued one. */
+async function renew(
+  options: AutoConfigOptions,
+  response: AutoConfigResponse,
+  isExpired: boolean,
+  signal: AbortSignal,
+): Promise<AutoConfigResponse | undefined> {
+  const renewed = isExpired ? undefined : await renewWithCertificate(options, response, signal);
+  if (renewed !== undefined || !(isExpired || options.tls.isIssuedRefused)) return renewed;
+  return renewWithoutCertificate(options, response, signal);
+}
+
+/** Authenticates with the received token alone, on a connection for new clients. */
+async function renewWithoutCertificate(
+  options: AutoConfigOptions,
+  response: AutoConfigResponse,
+  signal: AbortSignal,
+): Promise<AutoConfigResponse | undefined> {
+  const Token = response.Config?.ACL?.Tokens?.Agent ?? "";
+  if (Token === "") return undefined;
+  const config = options.config();
+  const { request: CSR, privateKey } = createAgentRequest(config);
+  return callAnyServer(
+    options,
+    {
+      method: "AutoEncrypt.Sign",
+      args: { Datacenter: config.datacenter, CSR, Token },
+      // The token never expires, so only a verified server gets it.
+      isExpired: false,
+      accept: ({ IssuedCert, ConnectCARoots }) => {
+        const CARoots = toRootsMessage(ConnectCARoots, ConnectCARoots.Index);
+        return withKey({ ...response, CARoots }, toCertificateMessage(IssuedCert), privateKey);
+      },
+    },
+    signal,
+  );
+}
+
+async function renewWithCertificate(
   { config, logger, delegate }: AutoConfigOptions,
   response: AutoConfigResponse,
   signal: AbortSignal,

@@ -52,15 +52,18 @@ test("auto_encrypt.tls: the agent opens no port until a server with auto_encrypt
   expect(log).not.toContain("-----BEGIN");
 });
 
+const PERSIST = 'cache { persist = "1h" }';
+
 test.each([
-  ["starts without servers with a valid certificate", "", 0, true],
-  ["waits for a server with an expired certificate", "", 73, false],
-  ["waits for a server with a certificate for other names", 'dns_san = ["new.example"]', 0, false],
-])("with cache.persist, an agent %s", async (_, more, hours, isStarted) => {
+  ["starts with a valid certificate", PERSIST, "", 0, true],
+  ["starts with an expired certificate", PERSIST, "", 96, true],
+  ["starts without cache.persist", "", "", 96, true],
+  ["waits with a certificate for other names", PERSIST, 'dns_san = ["new.example"]', 0, false],
+])("while no server responds, an agent %s", async (_, cache, more, hours, isStarted) => {
   await using world = simWorld(1);
   const { clock } = world;
   clock.jumpWall(400 * 86_400_000);
-  const hcl = (names: string) => `cache { persist = "1h" } auto_encrypt { tls = true ${names} }`;
+  const hcl = (names: string) => `${cache} auto_encrypt { tls = true ${names} }`;
   const server = await clock.until(startServer(world), 60_000);
   const first = world.add("n2", { ...CLIENT_SPEC, hcl: hcl("") });
   await clock.until(startAgent(first), 120_000);
@@ -70,6 +73,10 @@ test.each([
   void client.start();
   await clock.run(5000);
   expect([client.isUp, client.exitMessage]).toEqual([isStarted, undefined]);
+
+  await clock.until(server.startOrThrow());
+  await clock.run(60_000);
+  expect((await client.call("GET /v1/catalog/nodes")).body).toContain('"Node":"n2"');
 });
 
 test("auto_encrypt.dns_san and auto_encrypt.ip_san: names in the certificate request", async () => {

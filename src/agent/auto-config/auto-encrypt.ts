@@ -10,8 +10,8 @@ import { CertificateRenewal } from "./certificate-renewal.ts";
 import { storedCertificate } from "./stored-certificate.ts";
 
 /**
- * Resolves when a server has issued the certificate, at once if a valid one is stored. Renews it
- * until disposal.
+ * Resolves when a server has issued the certificate, at once if one is stored, even an expired
+ * one. Renews it until disposal.
  */
 export async function startAutoEncrypt(given: NewClientOptions): Promise<CertificateRenewal> {
   const { clock, random } = given.platform;
@@ -24,7 +24,7 @@ export async function startAutoEncrypt(given: NewClientOptions): Promise<Certifi
     logger.warn("without ca_file, the servers that issue the certificate are not verified");
   }
   const { cache, dataDir } = config();
-  const file = cache.persistMs > 0 && dataDir !== "" ? storedCertificate(options) : undefined;
+  const file = dataDir === "" ? undefined : storedCertificate(options);
   const stored = await file?.read();
   const certificates = new CertificateRenewal({
     clock,
@@ -39,7 +39,8 @@ export async function startAutoEncrypt(given: NewClientOptions): Promise<Certifi
     onWaiting,
     failureText: "No servers successfully responded to the auto-encrypt request",
   });
-  await certificates.start(stored);
+  // As in Consul, a restart gets a new certificate and the servers' current authorities.
+  await certificates.start(stored, { isOutdated: cache.persistMs <= 0 });
   return certificates;
 }
 

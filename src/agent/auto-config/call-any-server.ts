@@ -42,7 +42,7 @@ export interface NewClientOptions {
 interface AnyServerCall<M extends NewClientMethod, T> {
   readonly method: M;
   readonly args: RemoteMethods[M]["args"];
-  /** Whether this agent has no valid certificate. */
+  /** Whether an agent without `ca_file` accepts any server, because it has no valid certificate. */
   readonly isExpired: boolean;
   /**
    * Converts a server's reply into the result of the call.

@@ -85,10 +85,11 @@ export class CertificateRenewal implements Disposable {
    *
    * @param stored a certificate from the last start, which is used instead. If it has expired, it
    *   is renewed at once
+   * @param options.isOutdated whether the stored certificate counts as expired
    */
-  async start(stored?: AutoCertificate): Promise<void> {
+  async start(stored?: AutoCertificate, { isOutdated = false } = {}): Promise<void> {
     if (stored === undefined) await this.#issue();
-    else this.#use(stored, ageOf(stored, this.#options.clock));
+    else this.#use(stored, isOutdated ? Infinity : ageOf(stored, this.#options.clock));
     if (this.#stopped.signal.aborted) return;
     this.#options.logger.info("automatically upgraded to TLS");
     void this.#renew();

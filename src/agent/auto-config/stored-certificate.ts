@@ -1,12 +1,11 @@
 /**
- * The file that keeps the certificate of `auto_encrypt` and its key, so that an agent with
- * `cache.persist` can start without servers.
+ * The file that keeps the certificate of `auto_encrypt` and its key, so that the agent can start
+ * without servers.
  */
-import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
 import { parseSecretFile, withChecksum } from "../../platform/index.ts";
-import { parseValidity, type AutoCertificate } from "../../tls/index.ts";
+import type { AutoCertificate } from "../../tls/index.ts";
 import type { NewClientOptions } from "./call-any-server.ts";
 import { checkCertificate } from "./certificate-request.ts";
 
@@ -30,8 +29,6 @@ export function storedCertificate({ platform, logger, config, tls }: NewClientOp
     checkCertificate(stored.certificate, stored.privateKey);
     if (typeof stored.authorities !== "string") throw new Error("it has no authorities");
     if (stored.request !== requestOf()) throw new Error("the configuration has changed");
-    const { validTo } = new X509Certificate(stored.certificate);
-    if (parseValidity(validTo) <= platform.clock.wallMs()) throw new Error("it has expired");
     return stored;
   };
   return {

@@ -10,6 +10,7 @@ import {
   toCertificateMessage,
   toRootsMessage,
   ZERO_TOKEN,
+  type AclToken,
   type IssuedCertificate,
 } from "../../model/index.ts";
 import { indexRow } from "../state/index.ts";
@@ -73,11 +74,18 @@ async function signFor(
   });
 }
 
+/** Consul's description, which is the only mark of such a token. */
+const descriptionFor = (node: string): string => `Auto Config Token for Node ${goQuote(node)}`;
+
+/** Returns whether a token was created for a machine that joined with `auto_config`. */
+export const isAutoConfigToken = ({ Local, Description, NodeIdentities }: AclToken): boolean =>
+  Local && (NodeIdentities ?? []).some(({ NodeName }) => Description === descriptionFor(NodeName));
+
 /** Returns the secret of a new token with the permissions of the node. */
 async function createAgentToken(context: EndpointContext, NodeName: string): Promise<string> {
   const token = {
     ...ZERO_TOKEN,
-    Description: `Auto Config Token for Node ${goQuote(NodeName)}`,
+    Description: descriptionFor(NodeName),
     Local: true,
     NodeIdentities: [{ NodeName, Datacenter: context.datacenter }],
   };

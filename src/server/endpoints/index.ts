@@ -32,3 +32,4 @@ export {
   markSecrets,
   pruneMarks,
 } from "./deleted-secrets.ts";
+export { isAutoConfigToken } from "./auto-config.ts";

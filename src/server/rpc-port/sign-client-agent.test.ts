@@ -16,6 +16,7 @@ function serverThatSigns(signsClientAgents: boolean) {
   const { rpc } = testConfig.tls;
   const config = {
     datacenter: "dc1",
+    autoConfig: testConfig.autoConfig,
     connect: { ...testConfig.connect, signsClientAgents },
     tls: { ...testConfig.tls, rpc: { ...rpc, verifyServerHostname: true } },
   };

@@ -1,14 +1,15 @@
 /**
  * Issues the certificate of a client agent that has none yet (`auto_encrypt`; Consul:
- * agent/consul/auto_encrypt_endpoint.go).
+ * agent/consul/auto_encrypt_endpoint.go), or whose certificate from `auto_config` has expired.
  */
 import type { RuntimeConfig } from "../../config/index.ts";
 import { refused } from "../../errors/index.ts";
 import type { SignedResponse } from "../../model/index.ts";
 import { DEFAULT_QUERY, type Delegate, type RpcTls, type SignArgs } from "../../rpc/index.ts";
+import { isAutoConfigToken } from "../endpoints/index.ts";
 
 export interface SignClientAgentOptions {
-  readonly config: Pick<RuntimeConfig, "connect" | "datacenter" | "tls">;
+  readonly config: Pick<RuntimeConfig, "autoConfig" | "connect" | "datacenter" | "tls">;
   readonly tls: Pick<RpcTls, "authorities">;
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
@@ -25,7 +26,11 @@ export async function signClientAgent(
   request: SignArgs,
   signal: AbortSignal,
 ): Promise<SignedResponse> {
-  if (!config.connect.signsClientAgents) {
+  const isAllowed =
+    config.connect.signsClientAgents ||
+    (config.autoConfig.authorization !== undefined &&
+      (await hasAutoConfigToken(delegate, request, signal)));
+  if (!isAllowed) {
     throw refused("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint");
   }
   if (request.Datacenter !== config.datacenter) {
@@ -49,4 +54,21 @@ export async function signClientAgent(
     GossipKey: "",
     VerifyServerHostname: config.tls.rpc.verifyServerHostname,
   };
+}
+
+/**
+ * Returns whether a request has a token that this datacenter created for a machine that joined with
+ * `auto_config`. Any other token needs a certificate to reach the servers, whatever it permits.
+ *
+ * @throws {RollcallError} `request/forbidden` for a deleted token
+ */
+async function hasAutoConfigToken(
+  delegate: Delegate,
+  { Token = "" }: SignArgs,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (Token === "") return false;
+  const query = { ...DEFAULT_QUERY, Token, TokenID: Token, TokenIDType: "secret" } as const;
+  const { value } = await delegate.call("ACL.TokenRead", query, { signal });
+  return value.Token !== null && isAutoConfigToken(value.Token);
 }

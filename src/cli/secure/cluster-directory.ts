@@ -2,33 +2,37 @@
  * Finds the directory that `rollcall secure init` has written, and reads its certificates for the
  * commands that issue further ones.
  */
-import { X509Certificate } from "node:crypto";
 import type { AgentCertificateRequest, KeyPair } from "../../mesh/ca/index.ts";
 import { secondsTimestamp, type Disk } from "../../platform/index.ts";
 import { parseValidity } from "../../tls/index.ts";
-import { Failure, readNamedFile, type CommandContext } from "../base/command.ts";
+import { Failure, type CommandContext } from "../base/command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
-import { AUTHORITY_DAYS, canonicalAddress, DEFAULT_CONFIG_DIR } from "./cluster-files.ts";
+import { AUTHORITY_DAYS, canonicalAddress } from "./cluster-files.ts";
+import {
+  haveCommonKey,
+  ownNamesOf,
+  parseCertificates,
+  readConfigDir,
+  readTextFile,
+} from "./directory/index.ts";
+
+export {
+  datacenterFlag,
+  directoryFlag,
+  findClusterDirectory,
+  haveCommonKey,
+  ownNamesOf,
+  parseCertificates,
+  readConfigDir,
+  readOptionalFile,
+  readTextFile,
+} from "./directory/index.ts";
 
 export const authorityFlag = flag(
   "text",
   "authority",
   `Directory containing the CA certificate and key. Default: the cluster's "authority" subdirectory.`,
   { value: "directory" },
-);
-
-export const directoryFlag = flag(
-  "text",
-  "directory",
-  'Directory created by rollcall secure init. Default: "secure", falling back to the directory whose environment.sh you sourced.',
-  { value: "directory" },
-);
-
-export const datacenterFlag = flag(
-  "text",
-  "datacenter",
-  "Datacenter for the new agent. Default: the primary datacenter.",
-  { value: "name" },
 );
 
 export const daysFlag = (byDefault: string): CommandFlag =>
@@ -44,21 +48,6 @@ export function readDays(flags: CommandFlags): number | undefined {
   const days = flags.int("days");
   if (days >= 1 && days <= AUTHORITY_DAYS) return days;
   throw new Failure(`-days must be between 1 and ${AUTHORITY_DAYS}, the CA's lifetime`);
-}
-
-/**
- * Returns the path of the cluster's directory.
- *
- * @param argument the path, for the commands that also accept it as their last argument
- */
-export async function findClusterDirectory(
-  { flags, platform: { disk, host } }: CommandContext,
-  argument?: string,
-): Promise<string> {
-  const given = argument ?? flags.text("directory");
-  if (given !== "") return given;
-  if ((await disk.list("secure")) !== undefined) return "secure";
-  return /^(.+)\/operator\/ca\.pem$/.exec(host.env("CONSUL_CACERT") ?? "")?.[1] ?? "secure";
 }
 
 export interface ClusterDirectory {
@@ -90,7 +79,6 @@ export const addressesOf = ({ request }: IssuedCertificate): readonly string[] =
 ];
 
 const DAY_MS = 86_400_000;
-const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
  * Reads the certificate authority and the other files of the cluster's directory.
@@ -163,21 +151,6 @@ async function readAuthority(disk: Disk, directory: string): Promise<KeyPair> {
   };
 }
 
-/** Returns the configuration directory that the files of `secure init` name. */
-export async function readConfigDir(disk: Disk, root: string): Promise<string> {
-  const bytes =
-    (await disk.read(`${root}/client/agent.hcl`)) ?? (await disk.read(`${root}/step-3.hcl`));
-  const config = Buffer.from(bytes ?? "").toString("utf8");
-  return /^cert_file *= "(.*)\/tls\/certificate\.pem"$/m.exec(config)?.[1] ?? DEFAULT_CONFIG_DIR;
-}
-
-export const readTextFile = async (disk: Disk, path: string): Promise<string> =>
-  Buffer.from(await readNamedFile(path, disk)).toString("utf8");
-
-/** Returns the text of a file, or "" if it is missing. */
-export const readOptionalFile = async (disk: Disk, path: string): Promise<string> =>
-  Buffer.from((await disk.read(path)) ?? "").toString("utf8");
-
 async function readRequest(disk: Disk, path: string): Promise<IssuedCertificate["request"]> {
   const [certificate] = parseCertificates(await readTextFile(disk, path));
   const [, kind, datacenter = "", domain = ""] =
@@ -189,32 +162,3 @@ async function readRequest(disk: Disk, path: string): Promise<IssuedCertificate[
   const days = Math.round((parseValidity(validTo) - parseValidity(validFrom)) / DAY_MS);
   return { kind, datacenter, domain, days, ...ownNamesOf(certificate) };
 }
-
-/** Returns the alternative names of a certificate, without those that each certificate gets. */
-export function ownNamesOf({
-  subject,
-  subjectAltName = "",
-}: X509Certificate): Record<"ipAddresses" | "dnsNames", readonly string[]> {
-  const common = [/^CN=(.+)$/m.exec(subject)?.[1], "localhost", "127.0.0.1"];
-  const namesOf = (prefix: string): readonly string[] =>
-    subjectAltName
-      .split(", ")
-      .flatMap((entry) => (entry.startsWith(prefix) ? [entry.slice(prefix.length)] : []))
-      .filter((value) => !common.includes(value));
-  return { dnsNames: namesOf("DNS:"), ipAddresses: namesOf("IP Address:").map(canonicalAddress) };
-}
-
-export const haveCommonKey = (
-  a: readonly X509Certificate[],
-  b: readonly X509Certificate[],
-): boolean => a.some((one) => b.some(({ publicKey }) => publicKey.equals(one.publicKey)));
-
-/** Parses all certificates in a PEM text, and omits the invalid ones. */
-export const parseCertificates = (pem: string): readonly X509Certificate[] =>
-  (pem.match(PEM_CERTIFICATE) ?? []).flatMap((block) => {
-    try {
-      return [new X509Certificate(block)];
-    } catch {
-      return [];
-    }
-  });

@@ -352,15 +352,14 @@ telemetry {
  * @param token with all permissions; without one, that of the environment stays in use
  */
 export function environmentScript(server: string, outputDir: string, token?: string): string {
-  const host = server.includes(":") ? `[${server}]` : server;
   const variables = {
-    ...(server === "" ? {} : { CONSUL_HTTP_ADDR: shellQuote(`https://${host}:${HTTPS_PORT}`) }),
     CONSUL_CACERT: '"$rollcall_dir/ca.pem"',
     CONSUL_CLIENT_CERT: '"$rollcall_dir/certificate.pem"',
     CONSUL_CLIENT_KEY: '"$rollcall_dir/key.pem"',
     ...(token === undefined ? {} : { CONSUL_HTTP_TOKEN: shellQuote(token) }),
   };
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${value}`);
+  if (server !== "") lines.unshift(addressLine(server));
   const permissions = token === undefined ? "" : ", with all permissions";
   return `# Connects commands to ${server === "" ? "the cluster" : "the first server"}${permissions}.
 
@@ -370,6 +369,14 @@ ${lines.join("\n")}
 unset rollcall_dir rollcall_file rollcall_pid
 `;
 }
+
+/** Returns the URL of a server's HTTPS port. */
+export const httpsUrlOf = (server: string): string =>
+  `https://${server.includes(":") ? `[${server}]` : server}:${HTTPS_PORT}`;
+
+/** Returns the line of `environment.sh` that names a server. */
+export const addressLine = (server: string): string =>
+  `export CONSUL_HTTP_ADDR=${shellQuote(httpsUrlOf(server))}`;
 
 /**
  * Returns shell code that sets `rollcall_dir` to the directory of the sourced script. POSIX has no

@@ -14,6 +14,7 @@ import {
   readServerAddresses,
   writeNewDirectory,
 } from "./cluster-files.ts";
+import { CURRENT_FORMAT, encodeRecord, RECORD_FILE } from "./directory/index.ts";
 import {
   createEncryptionFiles,
   readExistingCluster,
@@ -93,7 +94,9 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
         datacenter: flags.text("datacenter") || "dc1",
         domain: flags.text("domain") || "consul",
       };
-      await writeNewDirectory(platform.disk, output, createClusterFiles(platform, options));
+      const files = new Map(createClusterFiles(platform, options));
+      files.set(RECORD_FILE, encodeRecord({ format: CURRENT_FORMAT }));
+      await writeNewDirectory(platform.disk, output, files);
       stdout(describeNewCluster(options));
       return 0;
     }

@@ -84,7 +84,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   // The files of `secure` and `tls`.
   stored("cli/secure/cluster-files", 1, SECURE, "authority/*.pem", "operator/*.pem", "operator/environment.sh",
     "{server-*,client}/agent.hcl", "tls/*.pem"),
-  stored("cli/secure/agent-directories", 1, SECURE, "*nodes/*/node.hcl"),
+  stored("cli/secure/directory/change-directory", 3, SECURE, "*nodes/*/node.hcl"),
   stored("cli/secure/add-datacenter", 1, SECURE, "dc2-*/agent.hcl", "server-*/join-*.hcl"),
   stored("cli/secure/add-service", 1, SECURE, "*.token"),
   stored("cli/secure/agent-tokens", 1, SECURE, "operator/created-tokens"),

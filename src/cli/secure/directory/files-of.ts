@@ -1,0 +1,76 @@
+/** Collects the files that one machine needs. */
+import { isUtf8 } from "node:buffer";
+import type { Disk } from "../../../platform/index.ts";
+import { Failure, readNamedFile } from "../../base/command.ts";
+import { SIGNING_KEY_FILE } from "../auto-config-files.ts";
+import { prefixOf, type ClusterDirectory, type Machine } from "./cluster-directory.ts";
+import { DERIVED_FILE, derivedConfig } from "./derived-files.ts";
+
+/**
+ * Returns the files of a machine, by their paths within its configuration directory. They come from
+ * these places, of which a later one replaces a file with the same name:
+ *
+ *     server/ or client/            the operator's files for all datacenters
+ *     dc1-server/ or dc1-client/    those for one datacenter
+ *     server-1/ or nodes/app-1/     those for this machine
+ *
+ * @throws {Failure} if a file must not or cannot be sent to a machine
+ */
+export async function filesOf(
+  disk: Disk,
+  directory: ClusterDirectory,
+  { name, role, datacenter }: Pick<Machine, "name" | "role" | "datacenter">,
+): Promise<ReadonlyMap<string, string>> {
+  const { root, isUpgraded } = directory;
+  const common = await readTree(disk, `${root}/${role}`);
+  if (role === "server" && common.has("agent.hcl")) {
+    throw new Failure(`Rename ${root}/server/agent.hcl: each server has a file with that name.`);
+  }
+  if (role === "client" && prefixOf(directory, datacenter) !== "") {
+    // In 3.0.0, the whole directory belonged to the primary datacenter.
+    for (const path of common.keys()) if (!isUpgraded || isGenerated(path)) common.delete(path);
+  }
+  const files = new Map([
+    ...common,
+    ...(await readTree(disk, `${root}/${datacenter}-${role}`)),
+    ...(await readTree(disk, `${root}/${name}`)),
+  ]);
+  if (isUpgraded) files.set(DERIVED_FILE, derivedConfig(directory, datacenter, role));
+  requireNoSigningKey(name, files);
+  return files;
+}
+
+/** Returns whether the commands write this file of `client`, and not the operator. */
+export const isGenerated = (path: string): boolean =>
+  /^(agent\.hcl|tls\/(ca|certificate|key)\.pem)$/.test(path) || path === DERIVED_FILE;
+
+function requireNoSigningKey(name: string, files: ReadonlyMap<string, string>): void {
+  const authorityKey = [...files.keys()].find((path) => path.endsWith("-ca-key.pem"));
+  if (authorityKey !== undefined) {
+    throw new Failure(
+      `The files for ${name} include ${authorityKey}. The CA key must not be on any agent's machine, so move it elsewhere.`,
+    );
+  }
+  if (files.has(SIGNING_KEY_FILE)) {
+    throw new Failure(
+      `The files for ${name} include ${SIGNING_KEY_FILE}, which must not be on any agent's machine. To export the files for an automatically provisioned machine, run rollcall secure issue-jwt NAME.`,
+    );
+  }
+}
+
+/** Reads all files below a directory, except hidden ones and the temporary ones of editors. */
+export async function readTree(disk: Disk, directory: string): Promise<Map<string, string>> {
+  const files = new Map<string, string>();
+  for (const { name, kind } of (await disk.list(directory)) ?? []) {
+    if (/^[.#]|(\.tmp|~)$/.test(name)) continue;
+    const path = `${directory}/${name}`;
+    if (kind === "directory") {
+      for (const [inner, text] of await readTree(disk, path)) files.set(`${name}/${inner}`, text);
+      continue;
+    }
+    const bytes = await readNamedFile(path, disk);
+    if (!isUtf8(bytes)) throw new Failure(`${path} is not a UTF-8 text file.`);
+    files.set(name, Buffer.from(bytes).toString("utf8"));
+  }
+  return files;
+}

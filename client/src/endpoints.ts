@@ -2878,6 +2878,8 @@ export interface BackupStatus {
   readonly Healthy: boolean;
   /** True if `Location` is a bucket, or a directory in another file system than the server's data directory. */
   readonly IsSeparate: boolean;
+  /** True if the server has a bucket but no encryption key, and therefore keeps its backups in its data directory. */
+  readonly IsBucketUnused: boolean;
   /** The name of the newest verified backup. Empty if there is none. */
   readonly Newest: string;
   /** The Raft index up to which the newest backup contains all writes. */

@@ -3,6 +3,7 @@
  * `rollcall backup`.
  */
 import { refused } from "../errors/index.ts";
+import type { RuntimeConfig } from "./runtime-config.ts";
 
 export type BackupLocation =
   | Readonly<{ kind: "directory"; path: string }>
@@ -47,3 +48,16 @@ export function parseBackupLocation(text: string): BackupLocation {
     endpoint: endpoint === "" ? "" : new URL(endpoint).origin,
   };
 }
+
+/**
+ * Returns whether a server keeps its backups in its data directory although it has a bucket. Anyone
+ * who can read an unencrypted backup has the management token.
+ */
+export const isBucketUnused = (backup: RuntimeConfig["backup"]): boolean =>
+  backup.s3 !== "" &&
+  backup.shouldEncrypt &&
+  backup.secretKey === "" &&
+  backup.publicKeys.length === 0;
+
+export const UNUSED_BUCKET_TEXT =
+  'backup.s3 has no encryption key, so backups stay on the server and are not uploaded. Add the keys with "rollcall secure upgrade", or set backup.secret_key, backup.public_keys or backup.encrypt = false';

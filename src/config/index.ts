@@ -1,5 +1,10 @@
 export { agentFlags } from "./agent-flags.ts";
-export { parseBackupLocation, type BackupLocation } from "./backup-location.ts";
+export {
+  isBucketUnused,
+  parseBackupLocation,
+  UNUSED_BUCKET_TEXT,
+  type BackupLocation,
+} from "./backup-location.ts";
 export { recordDataFormat, requireSupportedDataFormat } from "./data-format.ts";
 export { Flags, parseFlags, type FlagSpec } from "./flags.ts";
 export type { BlockFields } from "./keys/block-fields.ts";

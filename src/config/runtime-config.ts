@@ -521,6 +521,10 @@ export interface RuntimeConfig {
     readonly path: string;
     /** The URL of a bucket (backup-location.ts), or "". */
     readonly s3: string;
+    /** A secret key of `age`, or "". */
+    readonly secretKey: string;
+    readonly publicKeys: readonly string[];
+    readonly shouldEncrypt: boolean;
   };
   /** KV prefixes to copy from other datacenters. */
   readonly replicate: readonly KvReplication[];

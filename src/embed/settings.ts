@@ -172,14 +172,20 @@ export interface Settings {
     readonly server_stabilization_time?: string;
   };
   readonly backup?: {
+    /** Set this to `false` to store backups unencrypted. Otherwise, a server without a key doesn't upload to `backup.s3`. Default: true. */
+    readonly encrypt?: boolean;
     /** How often the servers take a backup. Default: "1h". */
     readonly interval?: string;
     /** Directory for backups. It must be accessible only to the agent's user and group. */
     readonly path?: string;
+    /** The `age` public keys (`age1…`) whose secret keys can also open the backups. */
+    readonly public_keys?: readonly string[];
     /** Number of backups to keep from each server; `0` keeps all. Each backup is kept for at least this many intervals. Default: 24. */
     readonly retain?: number;
     /** Bucket for backups instead of a directory: `s3://bucket/folder?region=…&endpoint=…`. */
     readonly s3?: string;
+    /** An `age` secret key (`AGE-SECRET-KEY-1…`) that encrypts the backups. Use the same key on all servers. */
+    readonly secret_key?: string;
   };
   /** Address to bind to for communication between agents. Default: "0.0.0.0". */
   readonly bind_addr?: string;

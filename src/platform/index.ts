@@ -45,6 +45,15 @@ export { DISK_DEADLINE_MS, withDiskDeadlines, withoutDiskDeadlines } from "./dis
 export { isUnreadable, readReplaceable } from "./unreadable-files.ts";
 export { trackDisk } from "./tracked-disk.ts";
 export { DisposableScope } from "./disposable-scope.ts";
+export {
+  AGE_MAGIC,
+  agePublicKeyOf,
+  createAgeSecretKey,
+  decryptAge,
+  encryptAge,
+  isAgePublicKey,
+  NoAgeKeyError,
+} from "./age.ts";
 export { convertOnThreads } from "./convert-on-threads.ts";
 export { replaceWithSlices, slicesOfFile } from "./file-slices.ts";
 export { drained } from "./drained.ts";

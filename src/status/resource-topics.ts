@@ -37,7 +37,8 @@ export function judgeBackups(facts: Facts): Findings {
 function failedBackups(id: string, prefix: string, status: BackupStatus): Problem {
   const missing = predatesRestore(status) ? "backup of the restored data" : "recent backup";
   const text = status.LastError || `${status.Location} has no ${missing}`;
-  return problem(id, "warning", prefix + text, "docs/runbooks/failed-backups.md");
+  const level = status.IsBucketUnused ? "critical" : "warning";
+  return problem(id, level, prefix + text, "docs/runbooks/failed-backups.md");
 }
 
 /** Finds out whether a recent backup outlives the loss of one disk, if the leader has one. */

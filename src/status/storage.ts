@@ -19,7 +19,10 @@ export function backupVerdict(status: BackupStatus) {
   const delay = predatesRestore(status)
     ? "It does not include the restored data."
     : "The next one is overdue.";
-  const failure = LastError === "" ? delay : "The last attempt failed.";
+  const error = status.IsBucketUnused
+    ? "Nothing is uploaded to the bucket."
+    : "The last attempt failed.";
+  const failure = LastError === "" ? delay : error;
   return { isFailing, text: isFailing ? `${newest} ${failure}` : newest };
 }
 

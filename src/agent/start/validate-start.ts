@@ -24,6 +24,7 @@ import { readNodeId } from "../identity/node-info.ts";
 import { telemetryWarnings } from "../telemetry/index.ts";
 import { loadTls, tryCertificates, type CertificateFault } from "../../tls/index.ts";
 import { parseWatches } from "../watches/index.ts";
+import { requireValidBackupKeys } from "./validate-backup.ts";
 
 /**
  * Returns warnings about settings without effect.
@@ -56,7 +57,11 @@ export async function requireStartable(
     encodeTags(poolTags(config, nodeId ?? UNKNOWN_ID, pool, platform.host));
   }
   await requireReloadable(platform, config, () => readStoredServices(disk, dataDir));
-  return [...(await discoveryWarnings(config)), ...telemetryWarnings(config.telemetry)];
+  return [
+    ...(await requireValidBackupKeys(platform.clock, config)),
+    ...(await discoveryWarnings(config)),
+    ...telemetryWarnings(config.telemetry),
+  ];
 }
 
 /**

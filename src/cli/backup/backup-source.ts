@@ -1,7 +1,9 @@
 /** The common steps of the backup commands: find the storage, select a backup and read it. */
 import { parseBackupLocation } from "../../config/index.ts";
 import type { BackupStatus } from "../../model/index.ts";
+import { NoAgeKeyError } from "../../platform/index.ts";
 import {
+  decryptBackup,
   mostCompleteBackup,
   openBackupStorage,
   parseBackupName,
@@ -17,6 +19,7 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
+import { findBackupKeys, type KeyPlaces } from "./backup-keys.ts";
 
 export const fromFlag = flag(
   "text",
@@ -40,8 +43,10 @@ export interface BackupSource {
  * @throws {Failure} if the servers make no backups and there is no flag, or if the storage does not
  *   respond
  */
-export async function findBackups(context: CommandContext): Promise<BackupSource> {
-  const from = context.flags.text("from");
+export async function findBackups(
+  context: CommandContext,
+  from = context.flags.text("from"),
+): Promise<BackupSource> {
   const status = from === "" ? await fetchStatus(context) : undefined;
   const location = status?.Location ?? from;
   const { signal } = new AbortController();
@@ -107,26 +112,66 @@ async function fetchStatus(context: CommandContext): Promise<BackupStatus> {
 export interface SelectedBackup
   extends Pick<BackupSource, "isDoubtful">, Pick<BackupName, "datacenter" | "wallMs"> {
   readonly name: string;
-  /** Reads the backup from the storage, each time from its start. */
+  /**
+   * Yields the snapshot archive, decrypted if necessary, each time from its start. Damage can show
+   * as late as the end, so pass it to `scanBackup` before you use any of it.
+   *
+   * @throws {Failure} if the storage fails, or if no key opens the backup
+   */
   readonly read: () => AsyncIterable<Uint8Array>;
 }
 
-/** Returns the backup that the only argument names, or the one with the most recent state. */
-export async function selectBackup(context: CommandContext): Promise<SelectedBackup> {
-  checkArgumentCount(context.args, 1);
-  const [wanted] = context.args;
-  const { location, storage, backups, isDoubtful } = await findBackups(context);
+export interface BackupChoice extends KeyPlaces {
+  /** A directory or the URL of a bucket; "" for the place that the servers use. */
+  readonly from: string;
+  /** The name of a backup. Default: the one with the most recent state. */
+  readonly name?: string | undefined;
+  /** The datacenter whose backups count if there is no `name`; "" if there is only one. */
+  readonly datacenter: string;
+}
+
+/** Returns the choice in the flags and the only argument of a `backup` command. */
+function readChoice({ args, flags }: CommandContext): BackupChoice {
+  checkArgumentCount(args, 1);
+  const [from, datacenter] = [flags.text("from"), flags.text("datacenter")];
+  return { from, datacenter, name: args[0], keyFile: flags.text("key-file") };
+}
+
+/** Returns the chosen backup, which can have either format. */
+export async function selectBackup(
+  context: CommandContext,
+  choice = readChoice(context),
+): Promise<SelectedBackup> {
+  const wanted = choice.name;
+  const { location, storage, backups, isDoubtful } = await findBackups(context, choice.from);
   const backup =
     wanted === undefined
-      ? mostCompleteBackup(ofOneDatacenter(backups, context.flags.text("datacenter")))
+      ? mostCompleteBackup(ofOneDatacenter(backups, choice.datacenter))
       : backups.find(({ text }) => text === wanted);
   if (backup === undefined) {
     throw new Failure(
       `There is no backup ${wanted === undefined ? "" : `${wanted} `}in ${location}`,
     );
   }
-  const read = () => prefixStreamErrors(`Error reading ${backup.text}`, storage.read(backup));
+
   const { text: name, datacenter, wallMs } = backup;
+  // The keys are read only once, because their file can be a pipe.
+  let finding: ReturnType<typeof findBackupKeys> | undefined;
+  const findKeys = () => (finding ??= findBackupKeys(context, choice));
+  const read = async function* (): AsyncGenerator<Uint8Array, void> {
+    const stored = prefixStreamErrors(`Error reading ${name}`, storage.read(backup));
+    try {
+      yield* decryptBackup(context.platform, stored, async () => (await findKeys()).keys);
+    } catch (error) {
+      if (!(error instanceof NoAgeKeyError)) throw error;
+      const { files } = await findKeys();
+      const problem =
+        files.length === 0 ? "no key was found" : `no key in ${files.join(" or ")} opens it`;
+      throw new Failure(
+        `${name} is encrypted, and ${problem}. Pass -key-file with the backup-key.txt from the operator or authority folder of your secure directory.`,
+      );
+    }
+  };
   return { name, datacenter, wallMs, read, isDoubtful };
 }
 

@@ -3,6 +3,7 @@ import { scanBackup } from "../../server/backup/index.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
 import { Progress } from "../output/progress.ts";
+import { keyFileFlag } from "./backup-keys.ts";
 import { fromFlag, selectBackup } from "./backup-source.ts";
 
 export const backupVerify: Command = {
@@ -15,7 +16,7 @@ Usage: rollcall backup verify [options] [NAME]
   backup that "rollcall backup restore" would use.
 
       $ rollcall backup verify`,
-  flags: [fromFlag, ...clientFlags, ...serverFlags],
+  flags: [fromFlag, keyFileFlag, ...clientFlags, ...serverFlags],
   async run(context) {
     using progress = new Progress(context, "Looking for the backup");
     const { name, read } = await selectBackup(context);

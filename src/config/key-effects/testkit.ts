@@ -81,6 +81,7 @@ export const TESTED_IN: Readonly<Record<string, readonly string[]>> = {
     ...below("limits", "rpc_rate rpc_max_burst"),
     ...below("limits.request_limits", "mode read_rate write_rate"),
   ],
+  "src/cli/backup/encrypted-backups.test.ts": below("backup", "secret_key public_keys encrypt"),
   "test/sim/agent/usage.test.ts": ["usage.enabled"],
   "test/sim/agent/server-settings.test.ts": [
     ...words("raft_snapshot_threshold raft_snapshot_interval raft_trailing_logs replicate"),

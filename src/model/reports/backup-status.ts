@@ -14,6 +14,10 @@ export const BackupStatus = struct("BackupStatus", {
     description:
       "True if `Location` is a bucket, or a directory in another file system than the server's data directory.",
   }),
+  IsBucketUnused: bool({
+    description:
+      "True if the server has a bucket but no encryption key, and therefore keeps its backups in its data directory.",
+  }),
   Newest: text({
     description: "The name of the newest verified backup. Empty if there is none.",
   }),
@@ -34,6 +38,7 @@ export const NO_BACKUPS: BackupStatus = {
   Location: "",
   Healthy: false,
   IsSeparate: false,
+  IsBucketUnused: false,
   Newest: "",
   Index: 0,
   RestoredIndex: 0,

@@ -15,7 +15,13 @@ const NOON = 1_797_940_800_000;
 const [A, B] = ["aaaaaaaa", "bbbbbbbb"];
 /** @param hour since noon */
 const made = (server: string, hour: number, index: number) =>
-  backupName({ datacenter: "eu-1", wallMs: NOON + hour * HOUR_MS + 321, index, server });
+  backupName({
+    datacenter: "eu-1",
+    wallMs: NOON + hour * HOUR_MS + 321,
+    index,
+    server,
+    isEncrypted: false,
+  });
 
 test("a name contains everything that is known about a backup", () => {
   const name = made(A, 0, 12_345);

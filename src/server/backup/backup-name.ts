@@ -3,8 +3,8 @@
  * due, and which ones are deleted. Nothing else stores the schedule, so a restarted server and a
  * new leader continue it.
  *
- *     dc1-20261222T101405Z-12345-3f2a9c1b.snap
- *     datacenter, time, Raft index, start of the ID of the server that made it
+ *     dc1-20261222T101405Z-12345-3f2a9c1b.snap.age
+ *     datacenter, time, Raft index, start of the ID of the server that made it, `.age` if encrypted
  */
 import { parseTime, wallMsOf } from "../../encoding/go/index.ts";
 import { secondsTimestamp } from "../../platform/index.ts";
@@ -17,9 +17,11 @@ export interface BackupName {
   readonly index: number;
   /** A short tag of the server that made the backup. See `serverTag`. */
   readonly server: string;
+  readonly isEncrypted: boolean;
 }
 
-const NAME = /^([\w-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d{1,15})-([0-9a-f]{8})\.snap$/;
+const NAME =
+  /^([\w-]+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d{1,15})-([0-9a-f]{8})\.snap(\.age)?$/;
 
 /** Returns the part of a server's ID that is in the names of its backups. */
 export const serverTag = (id: string): string => id.slice(0, 8).toLowerCase();
@@ -29,21 +31,24 @@ export function backupName({
   wallMs,
   index,
   server,
+  isEncrypted,
 }: Omit<BackupName, "text">): BackupName {
   const seconds = Math.floor(wallMs / 1000) * 1000;
   const time = secondsTimestamp(seconds).replace(/[-:]/g, "");
-  const text = `${datacenter}-${time}-${index}-${server}.snap`;
-  return { text, datacenter, wallMs: seconds, index, server };
+  const text = `${datacenter}-${time}-${index}-${server}.snap${isEncrypted ? ".age" : ""}`;
+  return { text, datacenter, wallMs: seconds, index, server, isEncrypted };
 }
 
 /** Parses the file name of a backup. Returns undefined for the name of another file. */
 export function parseBackupName(text: string): BackupName | undefined {
   const match = NAME.exec(text);
   if (match === null) return undefined;
-  const [, datacenter = "", year, month, day, hour, minute, second, index, server = ""] = match;
+  const [, datacenter = "", year, month, day, hour, minute, second, index, server = "", age] =
+    match;
   const time = parseTime(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   if (time === undefined) return undefined;
-  return { text, datacenter, wallMs: wallMsOf(time), index: Number(index), server };
+  const isEncrypted = age !== undefined;
+  return { text, datacenter, wallMs: wallMsOf(time), index: Number(index), server, isEncrypted };
 }
 
 /** Returns the backup that was made last. */

@@ -9,12 +9,18 @@
  * the same bucket.
  *
  * A backup from before a restore does not count, so a server saves the restored data at once.
+ *
+ * With keys, an archive is encrypted before it reaches the storage. A server that cannot open the
+ * newest backup, as after a key rotation, makes another one. It also encrypts the unencrypted
+ * backups that count for its schedule: a former leader never deletes its own, which have the same
+ * tokens.
  */
 import { messageOf, refused } from "../../errors/index.ts";
-import { parseBackupLocation } from "../../config/index.ts";
+import { parseBackupLocation, UNUSED_BUCKET_TEXT } from "../../config/index.ts";
 import { MILLISECOND } from "../../encoding/go/index.ts";
 import type { BackupStatus } from "../../model/index.ts";
-import { Deadline, type Gauge, type Logger } from "../../platform/index.ts";
+import { Deadline, NoAgeKeyError, type Gauge, type Logger } from "../../platform/index.ts";
+import { BackupCipher, type BackupKeys } from "./backup-cipher.ts";
 import {
   backupName,
   expiredBackups,
@@ -30,12 +36,14 @@ import { scanBackup } from "./scan-backup.ts";
 /** Time until a failed backup is repeated. */
 const RETRY_MS = 5 * 60_000;
 
-export interface BackupScheduleOptions {
+export interface BackupScheduleOptions extends BackupKeys {
   readonly platform: StoragePlatform;
   readonly logger: Logger;
   readonly datacenter: string;
   /** The place where backups are stored: a directory, or the URL of a bucket. */
   readonly location: string;
+  /** Whether `location` stands in for a bucket, because there is no key. */
+  readonly isBucketUnused: boolean;
   readonly intervalMs: number;
   readonly retain: number;
   readonly ownId: string;
@@ -55,6 +63,9 @@ export interface BackupScheduleOptions {
 
 export class BackupSchedule {
   readonly #options: BackupScheduleOptions;
+  readonly #cipher: BackupCipher;
+  /** Unencrypted backups that this process has failed to replace. */
+  readonly #leftUnencrypted = new Set<string>();
   /** Backups that could not be verified. They may still be in the storage. */
   readonly #unverified = new Set<string>();
   /** The newest backup that this process has verified. */
@@ -65,6 +76,7 @@ export class BackupSchedule {
 
   constructor(options: BackupScheduleOptions) {
     this.#options = options;
+    this.#cipher = new BackupCipher(options.platform, options);
   }
 
   /** Makes backups until it is disposed. Each start begins with a round at once. */
@@ -86,18 +98,19 @@ export class BackupSchedule {
   }
 
   get status(): BackupStatus {
-    const { location, intervalMs } = this.#options;
+    const { location, intervalMs, isBucketUnused } = this.#options;
     const ageMs = this.#ageMs;
     const isRecent = ageMs !== undefined && ageMs < 2 * intervalMs;
     return {
       Location: location,
-      Healthy: this.#lastError === "" && isRecent && !this.#hasReplacedData(this.#newest),
+      Healthy: this.#problem === "" && isRecent && !this.#hasReplacedData(this.#newest),
       IsSeparate: this.#isSeparate,
+      IsBucketUnused: isBucketUnused,
       Newest: this.#newest?.text ?? "",
       Index: this.#newest?.index ?? 0,
       RestoredIndex: this.#options.restoredIndex(),
       Age: Math.round(ageMs ?? 0) * MILLISECOND,
-      LastError: this.#lastError,
+      LastError: this.#problem,
     };
   }
 
@@ -106,8 +119,12 @@ export class BackupSchedule {
     return [
       ...(ageMs === undefined ? [] : [{ name: "backup.age", value: ageMs }]),
       { name: "backup.interval", value: this.#options.intervalMs },
-      { name: "backup.failed", value: this.#lastError === "" ? 0 : 1 },
+      { name: "backup.failed", value: this.#problem === "" ? 0 : 1 },
     ];
+  }
+
+  get #problem(): string {
+    return this.#lastError || (this.#options.isBucketUnused ? UNUSED_BUCKET_TEXT : "");
   }
 
   get #ageMs(): number | undefined {
@@ -129,32 +146,41 @@ export class BackupSchedule {
   async #run(signal: AbortSignal): Promise<void> {
     const { platform, logger, location, intervalMs } = this.#options;
     while (!signal.aborted) {
-      let delayMs = Math.min(RETRY_MS, intervalMs);
+      let next: Deadline;
       try {
         const storage = await openBackupStorage(platform, parseBackupLocation(location), signal);
-        delayMs = await this.#backUpIfDue(storage, signal);
+        next = new Deadline(platform.clock, await this.#backUpIfDue(storage, signal));
         this.#isSeparate = await storage.isSeparateFrom(this.#options.dataDir);
         this.#lastError = "";
+        if (!signal.aborted) this.#firstRound.abort();
+        if (this.#cipher.isEncrypting) await this.#encryptEarlier(storage, next, signal);
       } catch (error) {
         if (signal.aborted) return;
+        next = new Deadline(platform.clock, Math.min(RETRY_MS, intervalMs));
         this.#lastError = messageOf(error);
         logger.error("backup failed", { location, error: this.#lastError });
+        this.#firstRound.abort();
       }
-      if (!signal.aborted) this.#firstRound.abort();
-      await new Deadline(platform.clock, delayMs).wait(signal);
+      await next.wait(signal);
     }
   }
 
-  /** Returns the time until the next backup. */
-  async #backUpIfDue(storage: BackupStorage, signal: AbortSignal): Promise<number> {
-    const { platform, datacenter, intervalMs, retain, ownId, serverIds } = this.#options;
+  /** Returns the stored backups that count for the schedule. */
+  async #list(storage: BackupStorage): Promise<BackupName[]> {
+    const { datacenter, serverIds } = this.#options;
     const servers = new Set(serverIds().map(serverTag));
-    let stored = (await storage.list()).filter(
+    return (await storage.list()).filter(
       (backup) =>
         backup.datacenter === datacenter &&
         servers.has(backup.server) &&
         !this.#unverified.has(backup.text),
     );
+  }
+
+  /** Returns the time until the next backup. */
+  async #backUpIfDue(storage: BackupStorage, signal: AbortSignal): Promise<number> {
+    const { platform, intervalMs, retain, ownId } = this.#options;
+    let stored = await this.#list(storage);
     const newest = newestBackup(stored);
     let delayMs = 0;
     if (newest === undefined || (await this.#isIntact(storage, newest, signal))) {
@@ -187,7 +213,8 @@ export class BackupSchedule {
       return true;
     } catch (error) {
       signal.throwIfAborted();
-      this.#unverified.add(name.text);
+      // A backup for other keys is not damaged, so it expires like any other.
+      if (!(error instanceof NoAgeKeyError)) this.#unverified.add(name.text);
       const fields = { name: name.text, error: messageOf(error) };
       this.#options.logger.warn("cannot verify the newest backup; making another one", fields);
       return false;
@@ -202,27 +229,72 @@ export class BackupSchedule {
   async #verify(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<number> {
     let sizeBytes = 0;
     const slices = untilStopped(storage.read(name), signal, (bytes) => (sizeBytes += bytes));
-    const index = await scanBackup(slices, this.#options.platform);
+    const index = await scanBackup(this.#cipher.decrypt(slices), this.#options.platform);
     if (index !== name.index) throw refused(`it has index ${index}, not ${name.index}`);
     return sizeBytes;
   }
 
   /**
-   * Writes a backup of the current state, and reads it back to verify it.
+   * Replaces unencrypted backups with encrypted copies, until the next backup is due. An original
+   * is deleted only after its copy was verified.
+   */
+  async #encryptEarlier(
+    storage: BackupStorage,
+    next: Deadline,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const stored = await this.#list(storage);
+    const names = new Set(stored.map(({ text }) => text));
+    for (const original of stored) {
+      if (original.isEncrypted || this.#leftUnencrypted.has(original.text)) continue;
+      if (next.leftMs === 0) return;
+      try {
+        const copy = backupName({ ...original, isEncrypted: true });
+        // A failed write deletes its target, and the author of that copy may delete the original.
+        if (names.has(copy.text)) await this.#verify(storage, copy, signal);
+        else await this.#store(storage, copy, storage.read(original), signal);
+        if (original.text === this.#newest?.text) this.#newest = copy;
+        await storage.remove(original);
+      } catch (error) {
+        signal.throwIfAborted();
+        this.#leftUnencrypted.add(original.text);
+        const fields = { name: original.text, error: messageOf(error) };
+        this.#options.logger.warn(
+          "cannot replace an unencrypted backup; delete it manually",
+          fields,
+        );
+      }
+    }
+  }
+
+  /** Stores a backup of the current state. */
+  async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
+    const { platform, datacenter, ownId, capture } = this.#options;
+    const { index, archive } = capture();
+    const [wallMs, server] = [platform.clock.wallMs(), serverTag(ownId)];
+    const isEncrypted = this.#cipher.isEncrypting;
+    const name = backupName({ datacenter, wallMs, index, server, isEncrypted });
+    await this.#store(storage, name, archive, signal);
+    return name;
+  }
+
+  /**
+   * Writes a backup, and reads it back to verify it.
    *
    * @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then
    */
-  async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
-    const { platform, logger, datacenter, ownId, capture } = this.#options;
-    const { index, archive } = capture();
-    const server = serverTag(ownId);
-    const name = backupName({ datacenter, wallMs: platform.clock.wallMs(), index, server });
+  async #store(
+    storage: BackupStorage,
+    name: BackupName,
+    archive: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void> {
     let sizeBytes: number;
     let isWritten = false;
     try {
       // A write that fails can still have stored the backup, for example if only its reply was
       // lost.
-      await storage.write(name, untilStopped(archive, signal));
+      await storage.write(name, untilStopped(this.#cipher.encrypt(archive), signal));
       isWritten = true;
       sizeBytes = await this.#verify(storage, name, signal);
     } catch (error) {
@@ -232,8 +304,7 @@ export class BackupSchedule {
       if (!isWritten) throw error;
       throw refused(`cannot verify the new backup ${name.text}: ${messageOf(error)}`);
     }
-    logger.info("saved and verified a backup", { name: name.text, bytes: sizeBytes });
-    return name;
+    this.#options.logger.info("saved and verified a backup", { name: name.text, bytes: sizeBytes });
   }
 }
 

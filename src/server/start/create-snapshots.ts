@@ -2,7 +2,9 @@
  * Creates the parts of a server that work with its whole state: snapshots, scheduled backups, and
  * the verification of replicas.
  */
+import { join } from "node:path";
 import { requireAccess } from "../../acl/index.ts";
+import { isBucketUnused } from "../../config/index.ts";
 import { LimitLog } from "../../limits/index.ts";
 import { CONNECTION_TYPE, dialServer, requestSnapshot, type RpcPool } from "../../rpc/index.ts";
 import { useOfToken } from "../../rpc/top/index.ts";
@@ -95,6 +97,7 @@ export function createBackups(
 ): ServerBackups | undefined {
   const { path, s3, ...schedule } = config.backup;
   if (path === "" && s3 === "") return undefined;
+  const isUnused = isBucketUnused(config.backup);
 
   // The log does not record a restore, and the leader can fail before it has saved a backup. So
   // every snapshot that a server loads counts as one, including that of a restart.
@@ -104,7 +107,8 @@ export function createBackups(
     platform,
     logger: logger.named("backup"),
     datacenter: config.datacenter,
-    location: path || s3,
+    location: isUnused ? join(config.dataDir, "backups") : path || s3,
+    isBucketUnused: isUnused,
     ownId: nodeId,
     serverIds: () => consensus.members.map(({ id }) => id),
     restoredIndex: () => restoredIndex,

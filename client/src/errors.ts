@@ -127,8 +127,8 @@ export class PlanError extends Error {
   /** The name of the class, which also identifies the errors of another copy of this package. */
   override readonly name = "PlanError";
   /**
-   * The obstacle. With `exists`, the option `force` replaces the key. With `restored`, the option
-   * `version` selects the value.
+   * The obstacle. With `exists`, the `force` option replaces the key. With `restored`, the
+   * `version` option selects the value.
    */
   readonly reason:
     | "exists"

@@ -13,7 +13,7 @@ export async function requireNoHiddenExpiry(
   keys: readonly string[],
   call: PlanOptions,
 ): Promise<void> {
-  // An agent that reports expiry times also has the field `Omitted`, whatever its servers run.
+  // An agent that reports expiry times also has the `Omitted` field, whatever its servers run.
   const history = await transport.call("GET /v1/history", { ...call, request: 1, limit: 1 }).then(
     ({ value }) => value,
     (error: unknown) => {

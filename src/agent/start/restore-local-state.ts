@@ -12,6 +12,7 @@ import type { Base } from "./base.ts";
 import type { Calls } from "./calls.ts";
 import type { Cluster } from "./cluster.ts";
 import { isDurableServer } from "./prepare-start.ts";
+import { saveLookups } from "./save-lookups.ts";
 
 /**
  * Registers the services and checks of the configuration and of the data directory. Anti-entropy
@@ -28,6 +29,7 @@ export async function restoreLocalState(
 
   const state = new LocalState(platform.clock);
   const store = scope.use(await openStore(base, state));
+  await saveLookups(base, cluster.recorder.localLookups);
   const local = connectRegistrations(base, cluster, calls, { state, store });
   const { services, antiEntropy } = local;
   reportGauges(base, cluster, local);

@@ -41,7 +41,7 @@ export async function putKey(
   if (key.startsWith("/")) {
     throw new RollcallError("request/bad", `Invalid key. Key must not begin with a '/': ${key}`);
   }
-  // Older agents ignore the parameter `expires-at`, but refuse a transaction with an expiry time.
+  // Older agents ignore the `expires-at` parameter, but refuse a transaction with an expiry time.
   if (isRedirectedKey(key) || (options.expiresAt && value.length <= TXN_VALUE_MAX_BYTES)) {
     const { flags = 0n, cas, acquire, release } = options;
     const Session = acquire ?? release ?? "";

@@ -37,7 +37,8 @@ Usage: rollcall history purge [options] [KEY]
   Without KEY, it deletes the entire history, including all other records.
 
   Requires acl:write and asks for confirmation in a terminal. The exit code is 1
-  unless all servers have purged. A server that is down purges when it returns.`,
+  unless all servers have purged within ten minutes. A server that is down
+  purges when it returns.`,
   flags: [
     ...clientFlags,
     ...serverFlags.filter(({ name }) => name !== "stale"),

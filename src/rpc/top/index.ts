@@ -5,5 +5,5 @@
 export { CallRecorder } from "./call-recorder.ts";
 export { subjectOf, subjectOfArgs, type AnsweredCall } from "./answered-call.ts";
 export * from "./using-call.ts";
-export { LocalLookups } from "./local-lookups.ts";
+export { LocalLookups, type LookupReport } from "./local-lookups.ts";
 export type { Viewer } from "./recording.ts";

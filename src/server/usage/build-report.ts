@@ -6,7 +6,14 @@ import type { Authorizer } from "../../acl/index.ts";
 import { getOrCreate } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { formatTime, timeAt } from "../../encoding/go/index.ts";
-import { CONNECT_NATIVE, CONSUL_SERVICE, DAY_MS, foldCase, keyGroupOf } from "../../model/index.ts";
+import {
+  CONNECT_NATIVE,
+  CONSUL_SERVICE,
+  DAY_MS,
+  foldCase,
+  keyGroupOf,
+  SERF_HEALTH,
+} from "../../model/index.ts";
 import type {
   AclToken,
   Use,
@@ -46,6 +53,7 @@ const GAP_TEXTS: Readonly<Record<Run["state"], string>> = {
   saved: "may have restarted and lost records",
 };
 const PROXY = "It is a proxy or a gateway, which callers reach without looking up its name.";
+const FAILED_AGENT = "One of its agents has failed, and may not have reported its last lookups.";
 const SILENT_AGENT =
   "That is also how an agent of Consul or Rollcall 3.0 syncs, and such an agent does not report local lookups.";
 
@@ -348,6 +356,9 @@ class ReportBuilder {
       .map((subject) => this.#latest.get(subject))
       .find((row) => this.#isInPeriod(row));
     if (listing !== undefined) return this.#describeListing(listing);
+    if (instances.some(({ Node }) => view().check(Node, SERF_HEALTH)?.Status === "critical")) {
+      return FAILED_AGENT;
+    }
     const unread = remoteQueries?.find(({ problem }) => problem !== "");
     if (unread !== undefined) {
       return `Prepared queries in ${unread.datacenter} may fail over to it. ${unread.problem}`;

@@ -2,6 +2,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { UsageReport } from "../../../src/model/index.ts";
 import { eventually } from "../harness/index.ts";
 import { HOSTS, TOKEN, type Recording } from "./recording.ts";
 
@@ -202,4 +203,29 @@ export async function recordWholeRecords(recording: Recording): Promise<void> {
   await recording.freeze();
   start();
   await recording.request(FIRST, "GET history?kind=key,query&values");
+}
+
+/** A client agent that was killed before it had reported a lookup. */
+export async function recordLookups(recording: Recording): Promise<void> {
+  const start = () => {
+    recording.startAgent("s1", FIRST, "-server", "-bootstrap");
+    // oxlint-disable-next-line clusters/use-the-starter -- a transcript needs the whole command line
+    recording.startAgent("c1", SECOND, `-retry-join=${FIRST}`);
+  };
+  start();
+  await recording.waitFor(SECOND, "GET catalog/node/c1", (node) => node !== null);
+  await recording.send(SECOND, "PUT agent/service/register", { Name: "web" });
+  await recording.send(SECOND, "GET agent/health/service/name/web");
+  await eventually(
+    "the lookup is saved",
+    async () => readFileSync(recording.path("c1/lookups.json"), "utf8"),
+    (saved) => saved.includes("web"),
+  );
+
+  await recording.freeze();
+  start();
+  await recording.request<UsageReport>(FIRST, "GET usage/service/web", {
+    until: ({ Verdicts }) => Verdicts?.[0]?.Verdict === "used",
+    omit: ["LastUse", "LastNode", "Now", "RecordedSince", "Gaps", "Uses"],
+  });
 }

@@ -12,6 +12,7 @@ import { recordApps } from "./apps-scene.ts";
 import {
   recordDamagedServer,
   recordFollower,
+  recordLookups,
   recordPurged,
   recordRareCommands,
   recordStamps,
@@ -27,6 +28,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   "damaged-server": recordDamagedServer,
   "rare-commands": recordRareCommands,
   stamps: recordStamps,
+  lookups: recordLookups,
   purged: recordPurged,
   "whole-records": recordWholeRecords,
   "secure-directory": recordSecureDirectory,

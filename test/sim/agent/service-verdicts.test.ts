@@ -83,6 +83,42 @@ test("a client agent reports a local lookup after an outage of the servers", asy
   expect(await verdictsOf(server)).toBe("web used");
 });
 
+test.for([
+  ["intact", "idle unused, web used"],
+  ["damaged", "idle unknown, web unknown"],
+] as const)(
+  "no lookup is lost in the crash of a client agent whose file is %s",
+  async ([file, verdicts]) => {
+    await using cluster = await startWorld("s1", { hcl: FAST });
+    const { clock } = cluster;
+    const server = await cluster.leader();
+    const client = await cluster.startClient(FAST);
+    await clock.run(3000);
+    for (const Name of ["web", "idle"])
+      await send(client, "PUT /v1/agent/service/register", { Name });
+    clock.jumpWall(31 * DAY_MS);
+    await clock.run(SYNC_MS);
+    await send(client, "GET /v1/agent/health/service/name/web");
+    await clock.run(200);
+    client.crash();
+    await clock.run(SYNC_MS);
+    expect(await verdictsOf(server)).toBe("idle unknown, web unknown");
+
+    if (file === "damaged")
+      await clock.until(client.disk.replace("/data/lookups.json", Buffer.from("{")));
+    await clock.until(client.start());
+    await clock.run(SYNC_MS);
+    expect(await verdictsOf(server)).toBe(verdicts);
+
+    // A reported lookup isn't reported again after the next crash.
+    client.crash();
+    clock.jumpWall(31 * DAY_MS);
+    await clock.until(client.start());
+    await clock.run(SYNC_MS);
+    expect(await verdictsOf(server)).toBe("idle unused, web unused");
+  },
+);
+
 test.for(["leave", "terminate"] as const)(
   "a client agent reports its last lookups before it stops: %s",
   async (how) => {

@@ -53,6 +53,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("agent/auto-config/stored-certificate", 1, CLIENTS, "auto-encrypt.json"),
   stored("agent/auto-config/stored-response", 1, CLIENTS, "auto-config.json"),
   stored("agent/calls/cache-file", 1, CLIENTS, "agent-cache.json"),
+  stored("platform/saved-file", 2, "4.0.0/lookups", "lookups.json"),
 
   // The data directory of a server.
   stored("agent/start/last-seen", 1, SERVER, "server_metadata.json"),

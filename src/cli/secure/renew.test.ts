@@ -1,7 +1,7 @@
 /** `rollcall secure renew` with the files of `secure init`. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
-import { runScripted } from "../testkit.ts";
+import { parseCertificates } from "./directory/index.ts";
 import { initCluster } from "./testkit.ts";
 
 const FOUR_YEARS_MS = 1461 * 86_400_000;
@@ -10,18 +10,21 @@ test("renews each certificate with its names, its uses and its authority", async
   const flags = ["-datacenter=eu", "-domain=corp.example"];
   const { platform, read, secure } = await initCluster(
     ...flags,
+    "-days=365",
     "10.0.0.1",
     "db.example",
     "fd00::3",
   );
-  const directories = ["client/tls", "operator", "server-1/tls", "server-2/tls", "server-3/tls"];
+  const directories = ["operator", "server-1/tls", "server-2/tls", "server-3/tls"];
   const describeAll = () =>
     Promise.all(
       directories.map(async (directory) => {
-        const certificate = new X509Certificate(await read(`secure/${directory}/certificate.pem`));
+        const chain = await read(`secure/${directory}/certificate.pem`);
+        const certificate = new X509Certificate(chain);
         const { publicKey } = new X509Certificate(await read(`secure/${directory}/ca.pem`));
         const key = createPrivateKey(await read(`secure/${directory}/key.pem`));
-        expect(certificate.verify(publicKey) && certificate.checkPrivateKey(key)).toBe(true);
+        expect(parseCertificates(chain).at(-1)?.verify(publicKey)).toBe(true);
+        expect(certificate.checkPrivateKey(key)).toBe(true);
         const { subject, subjectAltName, keyUsage, validTo } = certificate;
         return { subject, subjectAltName, keyUsage, endYear: Number(validTo.split(" ").at(-2)) };
       }),
@@ -69,13 +72,13 @@ test("warns in the last year of the authority, and writes nothing after it", asy
   expect(await readAll()).toEqual(before);
 });
 
-test.each([
-  [{}, "There are no certificates in secure. Pass the directory created by rollcall secure init."],
-  [
-    { "secure/operator/certificate.pem": "" },
-    "secure/authority doesn't contain a CA. Pass the CA's directory with -authority.",
-  ],
-])("with the files %j: %s", async (files, error) => {
-  const result = await runScripted({ args: ["secure", "renew"], files });
-  expect(result).toMatchObject({ exitCode: 1, stderr: `${error}\n` });
+test("asks for the CA if it is offline, and for the directory if it has no certificates", async () => {
+  const { platform, secure } = await initCluster("10.0.0.1");
+  await platform.disk.rename("secure/authority", "usb", { isDurable: true });
+  expect((await secure("renew")).stderr).toBe(
+    "secure/authority doesn't contain a CA. Pass the CA's directory with -authority.\n",
+  );
+  expect((await secure("renew", "usb")).stderr).toBe(
+    "There are no certificates in usb. Pass the directory created by rollcall secure init.\n",
+  );
 });

@@ -1,50 +1,123 @@
-/**
- * `rollcall secure renew`: replaces the certificates of `secure init` by new ones with the same
- * names.
- */
-import { createAgentCertificate } from "../../mesh/ca/index.ts";
-import { checkArgumentCount, type Command } from "../base/command.ts";
+/** `rollcall secure renew`: replaces the keys and certificates in the cluster's directory. */
+import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import {
   authorityFlag,
   daysFlag,
+  readAuthority,
+  readDays,
+  readIntermediate,
+  readKeyHolders,
+  reissueAll,
+  replaceKeys,
+  type KeyHolder,
+} from "./certificates/index.ts";
+import {
+  changeDirectory,
   directoryFlag,
   findClusterDirectory,
-  readClusterDirectory,
-} from "./cluster-directory.ts";
-import { describeRenewal } from "./steps.ts";
+  requireUpgraded,
+  writeRecord,
+  type ClusterDirectory,
+} from "./directory/index.ts";
 
 export const secureRenew: Command = {
   name: "secure renew",
   usage: `
 Usage: rollcall secure renew [options] [DIRECTORY]
 
-  Rotates the certificates and keys for all datacenters in the directory created
-  by "rollcall secure init". The new certificates have the same names, addresses
-  and lifetime. The old ones remain valid until they expire, so you can install
-  the files one machine at a time. Agents pick them up without a restart.
+  Issues new keys and certificates for every machine and person in the directory
+  created by "rollcall secure init", with the same names and addresses. You only
+  need to renew certificates that expire before their CA. The old ones remain
+  valid until they expire. Agents load the new ones without a restart.
 
-  Nothing is written unless every ca.pem contains the signing CA's certificate.
+      $ rollcall secure renew -authority=/media/usb/authority
+      $ rollcall secure push
 
-      $ rollcall secure renew
-      $ rollcall secure renew -authority=/media/usb/authority`,
-  flags: [authorityFlag, daysFlag("same as the previous certificate"), directoryFlag],
+  If the operator folder has leaked, replace its key and revoke the old one:
+
+      $ rollcall secure renew -operator`,
+  flags: [
+    authorityFlag,
+    daysFlag("same as the previous certificate"),
+    directoryFlag,
+    flag(
+      "bool",
+      "operator",
+      "Renew only the certificate in the operator folder, and revoke its earlier keys. Doesn't need the CA.",
+    ),
+  ],
   async run(context) {
-    const { args, platform, stdout } = context;
+    const { args, flags, platform, stdout } = context;
     checkArgumentCount(args, 1);
+    const days = readDays(flags);
     const root = await findClusterDirectory(context, args[0]);
-    const { authority, issued, configDir } = await readClusterDirectory(context, root);
-    const renewed = issued.map((one) => ({
-      ...one,
-      ...createAgentCertificate(platform, authority, one.request),
-    }));
-    for (const { path, request, certificate, privateKey } of renewed) {
-      await platform.disk.replace(`${path}/certificate.pem`, Buffer.from(certificate));
-      await platform.disk.replace(`${path}/key.pem`, Buffer.from(privateKey));
-      const { kind, datacenter, domain, dnsNames, ipAddresses } = request;
-      const names = [`${kind}.${datacenter}.${domain}`, ...dnsNames, ...ipAddresses];
-      stdout(`Renewed ${path}: ${names.join(", ")}\n`);
-    }
-    stdout(describeRenewal({ root, configDir }));
+    const renew = flags.bool("operator") ? renewOperator : renewAll;
+    const report = await changeDirectory(platform, root, async (directory) => {
+      const holders = (await readKeyHolders(platform.disk, directory)).map((holder) => ({
+        ...holder,
+        request: { ...holder.request, days: days ?? holder.request.days },
+      }));
+      return renew(context, directory, holders);
+    });
+    stdout(report);
     return 0;
   },
 };
+
+/** Returns the command's output. */
+async function renewAll(
+  context: CommandContext,
+  directory: ClusterDirectory,
+  holders: readonly KeyHolder[],
+): Promise<string> {
+  await reissueAll(context.platform, directory, await readAuthority(context, directory), holders);
+
+  const lines = holders.map(({ path, request: { kind, datacenter, domain, addresses = [] } }) => {
+    const names = [`${kind}.${datacenter}.${domain}`, ...addresses];
+    return `Renewed ${path}: ${names.join(", ")}\n`;
+  });
+  return `${lines.join("")}
+Next:
+  1. Install the certificates: ${installCommandOf(directory)}
+  2. Replace all copies of ${sharedFoldersOf(directory)} before they expire.
+`;
+}
+
+async function renewOperator(
+  { platform }: CommandContext,
+  directory: ClusterDirectory,
+  holders: readonly KeyHolder[],
+): Promise<string> {
+  const { root } = directory;
+  requireUpgraded(directory);
+  const operator = holders.find(({ name }) => name === "operator");
+  if (operator === undefined) throw new Failure(`${root}/operator/certificate.pem is missing.`);
+
+  const intermediate = await readIntermediate(platform.disk, root);
+  await replaceKeys(platform, root, [operator], () => intermediate);
+  await writeRecord(
+    platform.disk,
+    root,
+    ({ formerKeys: { operator: keys = [], ...others }, revokedKeys }) => ({
+      formerKeys: others,
+      revokedKeys: [...revokedKeys, ...keys],
+    }),
+  );
+  return `Renewed ${operator.path}, and revoked its earlier keys.
+
+Next:
+  1. Replace the token in that folder: rollcall secure replace-management-token
+  2. Make the agents reject the earlier keys: rollcall secure push
+`;
+}
+
+/** Returns the command that brings changed certificates to the machines. */
+export const installCommandOf = ({ isUpgraded }: ClusterDirectory): string =>
+  isUpgraded
+    ? "rollcall secure push"
+    : "rollcall secure export NAME/tls | ssh HOST rollcall secure install";
+
+/** Lists the folders of which people and tools have copies. */
+export const sharedFoldersOf = ({ root, people }: ClusterDirectory): string =>
+  [`${root}/operator`, ...people.map(({ path }) => path)].join(", ");

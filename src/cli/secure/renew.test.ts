@@ -74,7 +74,7 @@ test("warns in the last year of the authority, and writes nothing after it", asy
 
 test("asks for the CA if it is offline, and for the directory if it has no certificates", async () => {
   const { platform, secure } = await initCluster("10.0.0.1");
-  await platform.disk.rename("secure/authority", "usb", { isDurable: true });
+  await platform.disk.rename("secure/authority", "usb");
   expect((await secure("renew")).stderr).toBe(
     "secure/authority doesn't contain a CA. Pass the CA's directory with -authority.\n",
   );

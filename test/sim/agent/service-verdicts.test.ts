@@ -94,8 +94,9 @@ test.for([
     const server = await cluster.leader();
     const client = await cluster.startClient(FAST);
     await clock.run(3000);
-    for (const Name of ["web", "idle"])
+    for (const Name of ["web", "idle"]) {
       await send(client, "PUT /v1/agent/service/register", { Name });
+    }
     clock.jumpWall(31 * DAY_MS);
     await clock.run(SYNC_MS);
     await send(client, "GET /v1/agent/health/service/name/web");
@@ -104,8 +105,9 @@ test.for([
     await clock.run(SYNC_MS);
     expect(await verdictsOf(server)).toBe("idle unknown, web unknown");
 
-    if (file === "damaged")
+    if (file === "damaged") {
       await clock.until(client.disk.replace("/data/lookups.json", Buffer.from("{")));
+    }
     await clock.until(client.start());
     await clock.run(SYNC_MS);
     expect(await verdictsOf(server)).toBe(verdicts);

@@ -71,6 +71,7 @@ const host: CliHost = {
     for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
     return Buffer.concat(chunks);
   },
+  streamStdin: () => process.stdin,
   readLine: async () => {
     const { createInterface } = process.getBuiltinModule("node:readline");
     for await (const line of createInterface({ input: process.stdin })) return line;

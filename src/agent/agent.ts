@@ -121,7 +121,11 @@ async function start(options: StartAgentOptions, scope: DisposableScope): Promis
   const audit = await openAuditLog({ platform, logger, config: config() }, scope);
   const watches = new Watches({ platform, logger, connect: () => http.connect() });
   const notifications = new Notifications(base, cluster, () => http.connect());
-  const changes = createConfigChanges(base, cluster, local, { watches, notifications });
+  const changes = createConfigChanges(base, cluster, local, {
+    watches,
+    notifications,
+    onNewJoinAddresses: () => membership.joiner.wake(),
+  });
   autoTls.onNewSettings(changes.reload);
 
   // 8. Pass the events of the gossip pools to the server or client and to anti-entropy, which all

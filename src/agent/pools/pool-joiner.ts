@@ -18,7 +18,8 @@ import type { Pools } from "./pools.ts";
 export interface PoolJoinerOptions {
   readonly platform: DiscoveryPlatform;
   readonly logger: Logger;
-  readonly config: RuntimeConfig;
+  /** Returns the current configuration. A reload can change the addresses of `retry_join`. */
+  readonly config: () => RuntimeConfig;
   readonly pools: Pools;
   /** Called after the last attempt that `retry_max` allows. */
   readonly onExhausted: (message: string) => void;
@@ -35,6 +36,8 @@ export class PoolJoiner implements Disposable {
   readonly #options: PoolJoinerOptions;
   readonly #random: Random;
   readonly #abort = new AbortController();
+  /** Ends the current pauses between attempts. */
+  #pauses = new AbortController();
   readonly #firstJoin: Disposable | undefined;
   /** The addresses of `start_join` of which none responded. */
   readonly #unreached: Record<PoolName, readonly string[]> = { lan: [], wan: [] };
@@ -42,7 +45,7 @@ export class PoolJoiner implements Disposable {
   constructor(options: PoolJoinerOptions) {
     this.#options = options;
     this.#random = options.platform.random.fork("joining");
-    const { startJoin, retryJoin: addresses } = options.config.gossip.lan;
+    const { startJoin, retryJoin: addresses } = options.config().gossip.lan;
     if (startJoin.length + addresses.length > 0) this.#firstJoin = options.markAsJoining();
   }
 
@@ -54,7 +57,8 @@ export class PoolJoiner implements Disposable {
    *   retried in the background.
    */
   async joinOnce(pool: PoolName): Promise<number | undefined> {
-    const { config, pools } = this.#options;
+    const { pools } = this.#options;
+    const config = this.#options.config();
     const startJoin = config.gossip[pool].startJoin.filter((entry) => !isDiscovery(entry));
     if (startJoin.length === 0) return undefined;
     using _firstJoin = this.#firstJoinOf(pool);
@@ -62,7 +66,7 @@ export class PoolJoiner implements Disposable {
       return await pools.join(startJoin, pool, this.#abort.signal);
     } catch (error) {
       this.#unreached[pool] = startJoin;
-      if (retriedAddresses(config, pool).length === 0) void this.#retry(pool);
+      if (retriedAddresses(config, pool).length === 0) this.wake();
       throw error;
     }
   }
@@ -72,8 +76,16 @@ export class PoolJoiner implements Disposable {
     for (const pool of POOLS) void this.#retry(pool);
   }
 
+  /** Makes an agent that needs to join try at once, because it has new addresses. */
+  wake(): void {
+    if (this.#abort.signal.aborted) return;
+    this.#pauses.abort();
+    this.#pauses = new AbortController();
+  }
+
   [Symbol.dispose](): void {
     this.#abort.abort();
+    this.#pauses.abort();
     this.#firstJoin?.[Symbol.dispose]();
   }
 
@@ -82,11 +94,17 @@ export class PoolJoiner implements Disposable {
   }
 
   async #retry(pool: PoolName): Promise<void> {
-    const { platform, logger, config, pools, onExhausted } = this.#options;
+    const { platform, logger, pools, onExhausted } = this.#options;
+    const config = this.#options.config();
     const { retryIntervalMs, retryMax } = config.gossip[pool];
-    const addresses = () => [...retriedAddresses(config, pool), ...this.#unreached[pool]];
+    const addresses = () => [
+      ...retriedAddresses(this.#options.config(), pool),
+      ...this.#unreached[pool],
+    ];
     const cluster = pool.toUpperCase();
-    if (addresses().length === 0) return;
+    const { signal } = this.#abort;
+    const wait = (durationMs: number) => pause(platform.clock, durationMs, this.#pauses.signal);
+    while (addresses().length === 0 && !signal.aborted) await wait(Infinity);
 
     // The addresses are discovered again for each attempt, because machines get replaced.
     const findTargets = async (signal: AbortSignal): Promise<readonly string[]> => {
@@ -96,6 +114,7 @@ export class PoolJoiner implements Disposable {
     };
     const options: RetryJoinOptions = {
       clock: platform.clock,
+      wait,
       logger,
       cluster,
       intervalMs: retryIntervalMs,
@@ -109,7 +128,6 @@ export class PoolJoiner implements Disposable {
       },
     };
 
-    const { signal } = this.#abort;
     const outcome = await retryJoin(options, signal);
     if (outcome === "exhausted") {
       onExhausted(`agent: max join ${cluster} retry exhausted, exiting`);
@@ -148,6 +166,8 @@ function retriedAddresses(config: RuntimeConfig, pool: PoolName): readonly strin
 
 export interface RetryJoinOptions {
   readonly clock: Clock;
+  /** Replaces the pause between two attempts. It must end when the signal aborts. */
+  readonly wait?: (durationMs: number) => Promise<void>;
   readonly logger: Logger;
   /** The name of the pool for the log: "LAN" or "WAN". */
   readonly cluster: string;
@@ -171,7 +191,7 @@ export async function retryJoin(
     if (signal.aborted) break;
     if (maxRetries > 0 && attempt > maxRetries) return "exhausted";
     const pauseMs = options.startsFast ? backoffMs(attempt, { maxMs: intervalMs }) : intervalMs;
-    await pause(clock, pauseMs, signal);
+    await (options.wait?.(pauseMs) ?? pause(clock, pauseMs, signal));
   }
   return "aborted";
 }
@@ -214,7 +234,7 @@ export async function rejoinWhenLost(
 ): Promise<void> {
   const intervalMs = Math.max(options.intervalMs, REJOIN_INTERVAL_MIN_MS);
   while (!signal.aborted) {
-    await pause(options.clock, intervalMs, signal);
+    await (options.wait?.(intervalMs) ?? pause(options.clock, intervalMs, signal));
     if (!signal.aborted && shouldJoin()) await tryToJoin(options, signal);
   }
 }

@@ -3,7 +3,7 @@ import type { LocalAgent } from "../../http/index.ts";
 import { KeyedQueue, SerialQueue } from "../../platform/index.ts";
 import { watchConfig } from "./config-watcher.ts";
 import type { Registrations } from "../local/registrations.ts";
-import { reloadConfig, type ApiClients } from "./reload-config.ts";
+import { reloadConfig, type ApiClients, type ReloadTargets } from "./reload-config.ts";
 import { withNewToken } from "../identity/tokens.ts";
 import type { Base } from "./base.ts";
 import type { Cluster } from "./cluster.ts";
@@ -23,7 +23,7 @@ export function createConfigChanges(
   base: Base,
   cluster: Cluster,
   local: Registrations,
-  clients: ApiClients,
+  clients: ReloadTargets,
 ): ConfigChanges {
   const { scope, platform, logger, config, replaceConfig } = base;
   const reloads = scope.use(new KeyedQueue());

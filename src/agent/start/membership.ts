@@ -53,7 +53,7 @@ export function startMembership(
     new PoolJoiner({
       platform,
       logger,
-      config: config(),
+      config,
       pools,
       onExhausted: options.onFailure,
       markAsJoining: () => (role.kind === "client" ? role.markAsJoining() : undefined),

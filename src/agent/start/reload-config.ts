@@ -22,6 +22,10 @@ export interface ApiClients {
   readonly notifications: Notifications;
 }
 
+export interface ReloadTargets extends ApiClients {
+  readonly onNewJoinAddresses: () => void;
+}
+
 /**
  * Reads the configuration again, and applies it to the running agent.
  *
@@ -31,7 +35,7 @@ export async function reloadConfig(
   base: Base,
   cluster: Cluster,
   registrations: Registrations,
-  { watches, notifications }: ApiClients,
+  { watches, notifications, onNewJoinAddresses }: ReloadTargets,
 ): Promise<void> {
   const { options, platform, logger, metrics } = base;
   const { services, state, antiEntropy, sync } = registrations;
@@ -48,8 +52,10 @@ export async function reloadConfig(
   for (const warning of next.warnings) logger.warn(warning);
   const keys = keysNeedingRestart(options.loaded, next).join(", ");
   if (keys !== "") logger.warn("Changed keys require an agent restart to take effect", { keys });
+  const hasNewAddresses = joinAddressesOf(config) !== joinAddressesOf(base.config());
   base.replaceConfig(config);
   base.tls.replace(loadedTls);
+  if (hasNewAddresses) onNewJoinAddresses();
   options.logger.setLevel?.(parseLogLevel(config.logLevel) ?? "info");
   metrics.rename(metricsNaming(config.telemetry, platform.host.hostname));
   antiEntropy.nodeChanged();
@@ -64,6 +70,9 @@ export async function reloadConfig(
   }
   if (cluster.role.kind === "server") await cluster.role.bootstrapConfigEntries();
 }
+
+const joinAddressesOf = ({ gossip }: RuntimeConfig): string =>
+  JSON.stringify([gossip.lan.retryJoin, gossip.wan.retryJoin]);
 
 function announceQuota({ config, platform, logger }: Base, { pools }: Cluster): void {
   const tags = pools.lan.member(config().nodeName)?.tags ?? {};

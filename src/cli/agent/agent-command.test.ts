@@ -73,6 +73,11 @@ test("the banner names the version of Rollcall before that of Consul", async () 
   expect(output.stdout).toMatch(/^==> .*\n +Rollcall: '[\d.]+'\n +Version: '1.16.4'\n/m);
 });
 
+const SIGNAL_TEXTS: Partial<Record<SignalName, string>> = {
+  SIGINT: "interrupt",
+  SIGTERM: "terminated",
+  SIGUSR2: '"user defined signal 2"',
+};
 const GRACEFUL = ["Gracefully shutting down agent...", "Graceful exit completed"];
 const IMMEDIATE = ["Graceful shutdown disabled. Exiting"];
 test.each<[flags: readonly string[], SignalName, code: number, messages: readonly string[]]>([
@@ -80,6 +85,8 @@ test.each<[flags: readonly string[], SignalName, code: number, messages: readonl
   [["-dev"], "SIGTERM", 1, IMMEDIATE],
   [SERVER, "SIGINT", 1, IMMEDIATE],
   [SERVER, "SIGTERM", 1, IMMEDIATE],
+  [["-data-dir=/data"], "SIGUSR2", 1, IMMEDIATE],
+  [[...SERVER, "-hcl=leave_on_terminate=true"], "SIGUSR2", 1, IMMEDIATE],
   [[...SERVER, "-hcl=skip_leave_on_interrupt=false"], "SIGINT", 0, GRACEFUL],
   [[...SERVER, "-hcl=leave_on_terminate=true"], "SIGTERM", 0, GRACEFUL],
   [[...SERVER, "-hcl=leave_on_terminate=true"], "SIGINT", 1, IMMEDIATE],
@@ -90,7 +97,7 @@ test.each<[flags: readonly string[], SignalName, code: number, messages: readonl
   signals.get(signal)?.();
   expect(await exitCode()).toBe(code);
   expect(shutdownLines(output.stdout)).toEqual([
-    `Caught: signal=${signal === "SIGINT" ? "interrupt" : "terminated"}`,
+    `Caught: signal=${SIGNAL_TEXTS[signal]}`,
     ...messages,
     "Requesting shutdown",
     "shutdown complete",

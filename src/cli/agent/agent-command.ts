@@ -161,8 +161,7 @@ async function runLogged(
     await pidFile.remove();
     context.exit(1);
   };
-  using _interrupt = context.onSignal("SIGINT", () => void onStop("SIGINT"));
-  using _terminate = context.onSignal("SIGTERM", () => void onStop("SIGTERM"));
+  using _stops = onStopSignal(context, (name) => void onStop(name));
 
   output.print("==> Starting Rollcall agent...");
   log.info("Memory limit", { bytes: platform.host.memoryLimitBytes });
@@ -194,7 +193,7 @@ async function runLogged(
   }
 
   const started = running;
-  await using _reloads = await openReloadSocket(platform, log, () => reload(started, log));
+  await using _reloads = await openReloadSocket(context, log, loaded, () => reload(started, log));
   output.print(banner(running));
   output.startLog();
   // Testcontainers and start scripts wait for Consul's message.
@@ -396,12 +395,24 @@ function uiAddress({ httpAddrs, httpsAddrs, ports, ui }: RuntimeConfig): string 
   return `${scheme}://${hostPort({ host, port: ports[scheme] })}${ui.contentPath}`;
 }
 
-const GO_SIGNAL_NAMES = { SIGINT: "interrupt", SIGTERM: "terminated", SIGHUP: "hangup" } as const;
+const GO_SIGNAL_NAMES = {
+  SIGINT: "interrupt",
+  SIGTERM: "terminated",
+  SIGHUP: "hangup",
+  SIGUSR2: "user defined signal 2",
+} as const;
 
-type StopSignal = "SIGINT" | "SIGTERM";
+/** The unit sends SIGUSR2 for a restart, which must not end the node's sessions. */
+const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGUSR2"] as const;
+type StopSignal = (typeof STOP_SIGNALS)[number];
+
+function onStopSignal({ onSignal }: CliHost, fire: (name: StopSignal) => void): Disposable {
+  const handlers = STOP_SIGNALS.map((name) => onSignal(name, () => fire(name)));
+  return { [Symbol.dispose]: () => handlers.forEach((handler) => handler[Symbol.dispose]()) };
+}
 
 const leavesOn = (name: StopSignal, config: RuntimeConfig): boolean =>
-  name === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
+  name === "SIGINT" ? !config.skipLeaveOnInterrupt : name === "SIGTERM" && config.leaveOnTerminate;
 
 /** Returns the text of the error, or undefined if the agent has applied its configuration. */
 async function reload(running: Agent, log: LineLogger): Promise<string | undefined> {

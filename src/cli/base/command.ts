@@ -44,6 +44,8 @@ export interface CliHost {
   /** Returns whether both standard input and standard output are a terminal. */
   readonly isInteractive?: () => boolean;
   readonly readStdin: () => Promise<Uint8Array>;
+  /** Returns standard input in the parts in which it arrives. */
+  readonly streamStdin?: () => AsyncIterable<Uint8Array>;
   /**
    * Returns the next line of standard input without its line break, or "" at the end of the input.
    */

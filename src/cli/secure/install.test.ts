@@ -83,6 +83,8 @@ test.each([
     0,
     `chown -- ${owner} ${target}`,
     `chmod -- 750 ${target}`,
+    `chown -- ${owner} ${target}/.install`,
+    `chmod -- 750 ${target}/.install`,
     `chown -- ${owner} ${target}/tls`,
     `chmod -- 750 ${target}/tls`,
     `chown -- ${owner} ${hidden}`,
@@ -121,7 +123,7 @@ test("follows no link that the former owner of the directory has left in it", as
   expect(await installOn(machine, await exported("server-1"))).toMatchObject({
     exitCode: 1,
     stderr: expect.stringContaining("/etc/consul.d/tls is a symbolic link"),
-    programs: ["chown -- root:consul /etc/consul.d", "chmod -- 750 /etc/consul.d"],
+    programs: expect.not.arrayContaining([expect.stringContaining("/tls")]),
   });
 });
 

@@ -2,16 +2,16 @@
  * `rollcall secure install`: writes the files of a machine into its configuration directory, with
  * the owner and the mode that the agent needs.
  */
-import { basename, dirname, join } from "node:path";
-import type { Platform } from "../../platform/index.ts";
-import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+import { join } from "node:path";
+import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { quote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
-import { requireSameAgent, requireSameCertificates } from "./installed-files.ts";
+import { copyPathOf, installFiles, isCopied } from "./machine/install-files.ts";
+import { planFiles } from "./machine/plan-files.ts";
+import { PROTOCOL_VERSION, type FileChange } from "./machine/requests.ts";
+import { servePush } from "./machine/serve-push.ts";
 import { decodeMachineFiles } from "./machine-files.ts";
 import { groupOf } from "./steps.ts";
-
-const OUTPUT_MAX_BYTES = 4096;
 
 export const secureInstall: Command = {
   name: "secure install",
@@ -22,9 +22,10 @@ Usage: rollcall secure install [options]
   the files in this machine's configuration directory, where only root and the
   agent's group can read them. Run the command as root.
 
-  Files with the same name are overwritten, but nothing is deleted. The command
-  refuses to overwrite another agent's files, and requires -force to overwrite
-  files from another cluster or machine. It doesn't start or reload the agent.
+  The command deletes the files that it installed earlier and that the machine
+  no longer needs, and keeps all others. It refuses to overwrite another agent's
+  files. It requires -force to overwrite a file that was edited on the machine,
+  or files from another cluster or machine. It doesn't start or reload the agent.
 
       $ rollcall secure export server-1 | ssh 10.0.0.1 rollcall secure install`,
   flags: [
@@ -37,7 +38,7 @@ Usage: rollcall secure install [options]
     flag(
       "bool",
       "force",
-      "Install the files even if their certificates belong to another cluster or machine.",
+      "Replace files that were edited on this machine, and certificates of another cluster or machine.",
     ),
     flag(
       "text",
@@ -46,6 +47,9 @@ Usage: rollcall secure install [options]
         "/etc/consul.d.",
       { value: "user:group" },
     ),
+    flag("text", "push-protocol", "Used by rollcall secure push to control this machine.", {
+      value: "version",
+    }),
     flag("text", "root", "Directory to treat as /, such as the root of a machine image.", {
       value: "directory",
     }),
@@ -53,19 +57,54 @@ Usage: rollcall secure install [options]
   async run(context) {
     const { args, flags, platform, stdout } = context;
     checkArgumentCount(args, 0);
-    const input = Buffer.from(await context.readStdin()).toString("utf8");
-    const { configDir, files } = decodeMachineFiles(input);
-    requireExpectedDirectory(configDir, flags.text("config-dir"));
-    const target = join(flags.text("root"), configDir);
-    await requireSameAgent(platform.disk, target, files);
-    if (!flags.bool("force")) await requireSameCertificates(platform.disk, target, files);
+    if (flags.has("push-protocol")) return await serve(context);
 
-    const owner = flags.text("owner") || `root:${groupOf(configDir)}`;
-    await installFiles(platform, { target, owner }, files);
-    stdout(`Installed ${[...files.keys()].join(", ")} in ${target}\n`);
+    const input = decodeMachineFiles(Buffer.from(await context.readStdin()).toString("utf8"));
+    requireExpectedDirectory(input.configDir, flags.text("config-dir"));
+    const target = join(flags.text("root"), input.configDir);
+    const plan = await planFiles(platform.disk, target, input, flags.bool("force"));
+    const doubtful = plan.changes.filter(({ doubt }) => doubt !== undefined);
+    if (plan.refusals.length > 0) {
+      const edits = doubtful.filter(({ doubt }) => doubt === "edited").map(formatChange);
+      throw new Failure(`${edits.join("")}${plan.refusals.join("\n")}\nNothing was installed.`);
+    }
+
+    const owner = flags.text("owner") || `root:${groupOf(input.configDir)}`;
+    // A later push must not put back the files from before this install.
+    const record = { ...plan.record, previous: undefined };
+    await installFiles(platform, owner, { ...plan, record });
+    stdout(`Installed ${[...plan.after.keys()].join(", ")} in ${target}\n`);
+    const deleted = plan.changes.filter(({ kind }) => kind === "delete").map(({ path }) => path);
+    if (deleted.length > 0) stdout(`Deleted ${deleted.join(", ")}\n`);
+    if (plan.isComplete && plan.otherFiles.length > 0) {
+      stdout(`Kept ${plan.otherFiles.join(", ")}\n`);
+    }
+    for (const change of doubtful.filter(isCopied)) {
+      const copy = copyPathOf(target, change.path);
+      stdout(`${formatChange(change)}The old file may have had edits, so it is kept as ${copy}\n`);
+    }
     return 0;
   },
 };
+
+const formatChange = ({ path, difference }: FileChange): string =>
+  [`Changes to ${path}:`, ...difference].join("\n  ") + "\n";
+
+async function serve({
+  flags,
+  platform,
+  streamStdin,
+  stdout,
+  exit,
+}: CommandContext): Promise<number> {
+  if (flags.text("push-protocol") !== String(PROTOCOL_VERSION) || streamStdin === undefined) {
+    throw new Failure("This executable doesn't support that version of rollcall secure push.");
+  }
+  await servePush(platform, streamStdin(), stdout);
+  // After a silence, standard input is still open.
+  exit(0);
+  return 0;
+}
 
 /**
  * Checks the directory that the input names. The command runs as root, so its input alone must not
@@ -79,74 +118,5 @@ function requireExpectedDirectory(configDir: string, given: string): void {
   if (given === "" ? USUAL_CONFIG_DIRS.has(directory) : directory === join(given, ".")) return;
   throw new Failure(
     `The files are meant for ${quote(configDir)}. Nothing was installed. If that directory is used only for the agent's configuration, pass it with -config-dir.`,
-  );
-}
-
-/**
- * Writes the files under hidden names, and renames them when they have their owner and mode. So a
- * running agent never finds a file that it cannot read, and no other user can ever read one.
- */
-async function installFiles(
-  platform: Platform,
-  { target, owner }: Readonly<Record<"target" | "owner", string>>,
-  files: ReadonlyMap<string, string>,
-): Promise<void> {
-  const { disk } = platform;
-  const subdirectories = new Set<string>();
-  for (const path of files.keys()) {
-    for (let at = dirname(path); at !== "."; at = dirname(at)) subdirectories.add(at);
-  }
-  for (const name of ["", ...[...subdirectories].toSorted()]) {
-    await takeDirectory(platform, { target, owner }, name);
-  }
-
-  const staged = [...files].map(([name, text]) => {
-    const path = `${target}/${name}`;
-    return { path, text, hidden: `${dirname(path)}/.${basename(path)}.tmp` };
-  });
-  for (const { hidden, text } of staged) await disk.replace(hidden, Buffer.from(text));
-  const hiddenPaths = staged.map(({ hidden }) => hidden);
-  await run(platform, ["chown", "--", owner, ...hiddenPaths]);
-  await run(platform, ["chmod", "--", "640", ...hiddenPaths]);
-  for (const { hidden, path } of staged) await disk.rename(hidden, path, { isDurable: true });
-}
-
-/**
- * Creates a directory, and gives it its owner and mode. Call it for the parent directory first.
- *
- * In Consul's packages, the agent's user owns the directory. That user could leave symbolic links
- * in it, through which root would change other files. So the function looks for links after the
- * user has lost the parent directory, and deletes temporary files, which could be links too.
- *
- * @param name the path within `target`, or "" for `target` itself, which may be a link
- * @throws {Failure} if the directory is a link
- */
-async function takeDirectory(
-  platform: Platform,
-  { target, owner }: Readonly<Record<"target" | "owner", string>>,
-  name: string,
-): Promise<void> {
-  const { disk } = platform;
-  const path = join(target, name);
-  await disk.makeDirectory(path);
-  if ((await disk.realPath(path)) !== join(await disk.realPath(target), name)) {
-    throw new Failure(`${path} is a symbolic link. No files were replaced. Remove the link first.`);
-  }
-  await run(platform, ["chown", "--", owner, path]);
-  await run(platform, ["chmod", "--", "750", path]);
-  for (const entry of (await disk.list(path)) ?? []) {
-    if (/^\..+\.tmp$/.test(entry.name)) await disk.remove(`${path}/${entry.name}`);
-  }
-}
-
-/** Runs `chown` or `chmod`. Node cannot look up the name of a group, which may come from LDAP. */
-async function run({ processes }: Platform, argv: readonly [string, ...string[]]): Promise<void> {
-  const { signal } = new AbortController();
-  const result = await processes.run({ argv, outputMaxBytes: OUTPUT_MAX_BYTES, signal });
-  if (result.kind === "exit" && result.code === 0) return;
-  const reason =
-    result.kind === "unstartable" ? result.message : Buffer.from(result.output).toString("utf8");
-  throw new Failure(
-    `Error setting the owner and mode: ${reason.trim()}\nNo files were replaced. Run the command as root. If you installed Rollcall without a package, create its user first (docs/deploy/installing.md#systemd-without-a-package), or pass -owner=root:GROUP with the agent's group.`,
   );
 }

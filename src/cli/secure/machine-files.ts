@@ -40,13 +40,18 @@ export function decodeMachineFiles(json: string): MachineFiles {
       "The input is not the complete output of rollcall secure export. Nothing was installed.",
     );
   }
-  const outside = [...files.keys()].find((path) =>
-    path.split(/[/\\]/).some((part) => part === "" || part.startsWith(".")),
-  );
-  if (outside !== undefined) {
-    throw new Failure(`Invalid path ${JSON.stringify(outside)}. Nothing was installed.`);
-  }
+  requireInsidePaths([...files.keys()]);
   return { configDir: document.ConfigDir, files, isComplete: document.Complete };
+}
+
+export const isInsidePath = (path: string): boolean =>
+  path.split(/[/\\]/).every((part) => part !== "" && !part.startsWith("."));
+
+/** @throws {Failure} if a path leads out of the configuration directory, or to a hidden file */
+export function requireInsidePaths(paths: readonly string[]): void {
+  const outside = paths.find((path) => !isInsidePath(path));
+  if (outside === undefined) return;
+  throw new Failure(`Invalid path ${JSON.stringify(outside)}. Nothing was installed.`);
 }
 
 function tryDecoding(json: string): ReturnType<typeof decodeDocument> | undefined {

@@ -5,7 +5,7 @@ import { copied, derived, type KeyRow } from "./key-row.ts";
 export const GOSSIP_KEYS: readonly KeyRow[] = [
   derived("retry_join", "texts", [],
     "Agents to join, retrying until one responds. Accepts addresses, hostnames and [cloud auto-join](../deploy/cloud-auto-join.md) expressions. Clients also use this list to rejoin if they lose all servers.",
-    { debugName: "RetryJoinLAN" }),
+    { debugName: "RetryJoinLAN", reloads: ["gossip.lan.retryJoin"] }),
   copied("retry_interval", "duration", "30s", "gossip.lan.retryIntervalMs",
     "Time between `retry_join` attempts.",
     { debugName: "RetryJoinIntervalLAN" }),
@@ -16,7 +16,7 @@ export const GOSSIP_KEYS: readonly KeyRow[] = [
     "Agents to join at startup. If none responds, the agent keeps retrying, as with `retry_join`."),
   derived("retry_join_wan", "texts", [],
     "Servers in other datacenters to join, retrying until one responds. The server rejoins if it loses all of them.",
-    { debugName: "RetryJoinWAN" }),
+    { debugName: "RetryJoinWAN", reloads: ["gossip.wan.retryJoin"] }),
   copied("retry_interval_wan", "duration", "30s", "gossip.wan.retryIntervalMs",
     "Time between attempts to join other datacenters.",
     { debugName: "RetryJoinIntervalWAN" }),

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import type { Clock } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
-import { readLines } from "./read-lines.ts";
+import { readLines } from "../../base/read-lines.ts";
 import { MARKER, REFUSALS } from "./remote-command.ts";
 import type { MachineFacts, ReplyLine, ReplyOf, RequestName, RequestOf } from "./requests.ts";
 

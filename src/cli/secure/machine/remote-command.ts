@@ -19,7 +19,7 @@ export const UPLOADED_EXECUTABLE = `${UPLOAD_DIRECTORY}/rollcall`;
 /** The same for files with secrets, which stay in memory there. */
 export const SCRATCH_DIRECTORY = "/run/rollcall-push";
 
-const SERVE = `secure serve-push -protocol=${PROTOCOL_VERSION}`;
+const SERVE = `secure install -push-protocol=${PROTOCOL_VERSION}`;
 
 /** It has no single quote, backslash, `!` or line break, so every login shell passes it on. */
 const SCRIPT = [
@@ -48,7 +48,7 @@ const SCRIPT = [
   `mkdir -p ${UPLOAD_DIRECTORY} && head -c "$size" >"$exe" || refuse space`,
   '[ "$(sum "$exe")" = "$expected" ] || refuse checksum',
   'chmod 700 "$exe"; fi',
-  `umask 022; "$exe" ${SERVE}`,
+  `umask 022; ROLLCALL_PACKAGE_FORMAT=$format "$exe" ${SERVE}`,
 ].join("; ");
 
 const AS_ROOT = '[ "$(id -u)" = 0 ] && exec sh -c "$0"; exec sudo -n sh -c "$0"';

@@ -49,6 +49,8 @@ export interface MachineState {
   readonly runningSha256: string;
   /** The `publicKeyId` of the installed certificate, or "" without one. */
   readonly keyId: string;
+  /** All keys that an install has revoked on the machine. */
+  readonly revokedKeys: readonly string[];
 }
 
 export interface FileChange {

@@ -1,13 +1,12 @@
 /** Compares the input of `rollcall secure install` with the files that the machine already has. */
 import type { X509Certificate } from "node:crypto";
-import type { Disk } from "../../platform/index.ts";
-import { Failure } from "../base/command.ts";
+import type { Disk } from "../../../platform/index.ts";
 import {
   haveCommonKey,
   ownNamesOf,
   parseCertificates,
   readOptionalFile,
-} from "./cluster-directory.ts";
+} from "../cluster-directory.ts";
 
 /** The files of the `secure` commands that say which agent a machine runs. */
 const IDENTITY_FILES = ["agent.hcl", "node.hcl"];
@@ -15,22 +14,20 @@ const IDENTITY_FILES = ["agent.hcl", "node.hcl"];
 /**
  * Checks that the files leave the machine its name, its datacenter and its role.
  *
- * @throws {Failure} if they were sent to the wrong machine
+ * @returns a refusal if they were sent to the wrong machine
  */
-export async function requireSameAgent(
+export async function findOtherAgent(
   disk: Disk,
   target: string,
   files: ReadonlyMap<string, string>,
-): Promise<void> {
+): Promise<string | undefined> {
   const installed = await Promise.all(
     IDENTITY_FILES.map((name) => readOptionalFile(disk, `${target}/${name}`)),
   );
   const before = describeAgent(installed);
   const after = describeAgent(IDENTITY_FILES.map((name, at) => files.get(name) ?? installed[at]));
-  if (!before.includes("node_name") || before === after) return;
-  throw new Failure(
-    `${target} contains another agent's files (${before}). Nothing was installed. If this is the right machine, delete its ${IDENTITY_FILES.join(" and ")}, then pass -force.`,
-  );
+  if (!before.includes("node_name") || before === after) return undefined;
+  return `${target} contains another agent's files (${before}). If this is the right machine, delete its ${IDENTITY_FILES.join(" and ")}, then pass -force.`;
 }
 
 /** Returns the settings that identify an agent. It does not parse files, which may be damaged. */
@@ -45,13 +42,13 @@ const describeAgent = (texts: readonly (string | undefined)[]): string =>
  * agent loads them without a restart, and would lose its connections. Missing or damaged files are
  * not compared, so that the command can repair them.
  *
- * @throws {Failure} if they were sent to the wrong machine
+ * @returns a refusal if they were sent to the wrong machine
  */
-export async function requireSameCertificates(
+export async function findOtherCertificates(
   disk: Disk,
   target: string,
   files: ReadonlyMap<string, string>,
-): Promise<void> {
+): Promise<string | undefined> {
   const comparisons = [
     ["tls/ca.pem", compareAuthorities],
     ["tls/certificate.pem", compareHolders],
@@ -60,10 +57,9 @@ export async function requireSameCertificates(
     const before = parseCertificates(await readOptionalFile(disk, `${target}/${name}`));
     const difference = compare(before, parseCertificates(files.get(name) ?? ""));
     if (difference === undefined) continue;
-    throw new Failure(
-      `${target}/${name} ${difference}. Nothing was installed. Check the target machine and the source directory. If both are correct, pass -force.`,
-    );
+    return `${target}/${name} ${difference}. Check the target machine and the source directory. If both are correct, pass -force.`;
   }
+  return undefined;
 }
 
 /** Returns the end of a sentence about the installed file, or undefined if the new one fits. */

@@ -1,0 +1,90 @@
+/** Controls the agent through systemd. */
+import type { Platform } from "../../../platform/index.ts";
+import { askRestartKeys } from "../../agent/plan-socket.ts";
+import { runProgram, tryProgram } from "./run-program.ts";
+import { hideSecretsInOutput } from "./settings-text.ts";
+
+const UNIT = "rollcall.service";
+/** Read replicas share the agent's files and executable. */
+const REPLICAS = "rollcall-replica@*";
+/** The value of `ROLLCALL_RELOAD_SOCKET` in the unit. */
+export const RELOAD_SOCKET = "/run/rollcall-reload/socket";
+const SIGUSR2 = "12";
+const LOG_LINES = 30;
+
+export interface UnitState {
+  readonly isRunning: boolean;
+  /** Whether the first process of a start is neither ready nor gone. */
+  readonly isStarting: boolean;
+  /** The agent's process, or 0. */
+  readonly pid: number;
+  /** The command line, or "" if there is no unit. */
+  readonly command: string;
+  /** Whether a restart sends SIGUSR2. It doesn't with the unit of 3.0.0, or before systemd 244. */
+  readonly hasRestartSignal: boolean;
+}
+
+export const systemctl = (platform: Platform, ...args: readonly string[]): Promise<string> =>
+  runProgram(platform, ["systemctl", ...args]);
+
+export async function readUnit(platform: Platform): Promise<UnitState> {
+  const names = "ActiveState,SubState,NRestarts,MainPID,ExecStart,RestartKillSignal";
+  const output = await systemctl(platform, "show", `--property=${names}`, UNIT);
+  const value = (name: string): string => new RegExp(`^${name}=(.*)`, "m").exec(output)?.[1] ?? "";
+  return {
+    isRunning: ["active", "reloading"].includes(value("ActiveState")),
+    isStarting: value("SubState") === "start" && Number(value("NRestarts")) === 0,
+    pid: Number(value("MainPID")),
+    command: value("ExecStart"),
+    hasRestartSignal: value("RestartKillSignal") === SIGUSR2,
+  };
+}
+
+export async function enableAgent(platform: Platform): Promise<void> {
+  await systemctl(platform, "enable", UNIT);
+}
+
+export async function reloadAgent(platform: Platform): Promise<void> {
+  await systemctl(platform, "reload", UNIT);
+  await systemctl(platform, "try-reload-or-restart", REPLICAS);
+}
+
+/** Starts the agent, or restarts it without a leave. Resolves when it has opened its ports. */
+export async function restartAgent(platform: Platform, isServer: boolean): Promise<void> {
+  await systemctl(platform, "daemon-reload");
+  // After several failed starts, systemd refuses further ones.
+  await tryProgram(platform, ["systemctl", "reset-failed", UNIT]);
+  const signal = await chooseExtraSignal(platform, isServer);
+  if (signal !== undefined) {
+    await systemctl(platform, "kill", "--kill-who=main", `--signal=${signal}`, UNIT);
+  }
+  await systemctl(platform, "restart", UNIT);
+  await systemctl(platform, "try-restart", REPLICAS);
+}
+
+/**
+ * Returns the signal to send first if the unit's own would do harm. A client leaves on SIGTERM. An
+ * agent of 3.0.0 ignores SIGUSR2, so a leader would be killed later without handing over.
+ */
+async function chooseExtraSignal(platform: Platform, isServer: boolean) {
+  const { isRunning, hasRestartSignal } = await readUnit(platform);
+  if (!isRunning) return undefined;
+  if (!hasRestartSignal) return isServer ? undefined : "SIGKILL";
+  if ((await askRestartKeys(platform, RELOAD_SOCKET, {})) !== undefined) return undefined;
+  return isServer ? "SIGTERM" : "SIGKILL";
+}
+
+export async function stopAgent(platform: Platform): Promise<void> {
+  await systemctl(platform, "stop", UNIT);
+}
+
+export async function disableAgent(platform: Platform): Promise<void> {
+  await systemctl(platform, "stop", REPLICAS);
+  if ((await readUnit(platform)).command === "") return;
+  await systemctl(platform, "disable", "--now", UNIT);
+}
+
+export async function readAgentLog(platform: Platform): Promise<string> {
+  const flags = [`--unit=${UNIT}`, `--lines=${LOG_LINES}`, "--output=cat", "--no-pager"];
+  return hideSecretsInOutput(await runProgram(platform, ["journalctl", ...flags]));
+}

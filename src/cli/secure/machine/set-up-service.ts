@@ -1,0 +1,105 @@
+/** Gives a machine what the agent needs besides its files: the user, the unit and directories. */
+import { dirname } from "node:path/posix";
+import type { Platform } from "../../../platform/index.ts";
+import { sha256Of } from "./machine-connection.ts";
+import type { FilePlan } from "./plan-files.ts";
+import { STANDALONE_EXECUTABLE } from "./remote-command.ts";
+import { runProgram, tryProgram } from "./run-program.ts";
+import { valuesOf } from "./settings-text.ts";
+import { UNIT_TEXT } from "./unit-text.ts";
+
+const UNIT_3_0_0_SHA256 = "d2bd14a5265aca6f0c610d990dc7f932315de4f07957115b03b7b551a8e4d982";
+export const UNIT_PATH = "/etc/systemd/system/rollcall.service";
+/** Its name sorts before that of `systemctl edit`, so the operator's overrides win. */
+const DROP_IN_PATH = `${UNIT_PATH}.d/00-directories.conf`;
+const UNIT_CONFIG_DIR = "/etc/rollcall.d";
+const HOME = "/var/lib/rollcall";
+/** Matches the paths that mean only themselves in a unit. */
+const PLAIN_PATH = /^(?:\/\w[\w.+-]*)+\/?$/;
+
+export interface ServicePlan {
+  /** The text of each unit file that changes, by its path. */
+  readonly unitFiles: ReadonlyMap<string, string>;
+  /** The directories that the agent writes to, apart from those that systemd creates. */
+  readonly directories: readonly string[];
+  readonly refusals: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/**
+ * @param executable the path of the machine's executable
+ * @param command the command line of the machine's unit, or "" without one
+ */
+export async function planService(
+  { disk }: Platform,
+  { target, after, record }: FilePlan,
+  {
+    executable,
+    command,
+    isUpgrade,
+  }: Readonly<{ executable: string; command: string; isUpgrade: boolean }>,
+): Promise<ServicePlan> {
+  const read = async (path: string) => Buffer.from((await disk.read(path)) ?? "").toString("utf8");
+  const unitFiles = new Map<string, string>();
+  const warnings = [];
+  if (executable === STANDALONE_EXECUTABLE) {
+    const unit = await read(UNIT_PATH);
+    const isOutdated = isUpgrade && unit !== "" && unit !== UNIT_TEXT;
+    const isOurs = [record.unitSha256, UNIT_3_0_0_SHA256].includes(sha256Of(unit));
+    if ((command === "" && unit === "") || (isOutdated && isOurs)) {
+      unitFiles.set(UNIT_PATH, UNIT_TEXT);
+    } else if (isOutdated) {
+      warnings.push(`${UNIT_PATH} was edited, so it stays as it is.`);
+    }
+  }
+
+  const directories = ["data_dir", "backup.path"]
+    .flatMap((key) => valuesOf(after, key).slice(-1))
+    .filter((path) => path !== "" && !`${path}/`.startsWith(`${HOME}/`));
+  const start = `ExecStart=\nExecStart=${executable} agent -config-dir=${target}\n`;
+  const lines = [
+    ...(target === UNIT_CONFIG_DIR ? [] : [start]),
+    ...directories.map((path) => `ReadWritePaths=${path}\n`),
+  ];
+  const dropIn = `# Written by rollcall secure push.\n[Service]\n${lines.join("")}`;
+  const installed = await read(DROP_IN_PATH);
+  if (installed !== dropIn && (lines.length > 0 || installed !== "")) {
+    unitFiles.set(DROP_IN_PATH, dropIn);
+  }
+
+  const refusals = [target, ...directories]
+    .filter((path) => !PLAIN_PATH.test(path))
+    .map(
+      (path) => `The path ${JSON.stringify(path)} must be absolute, without special characters.`,
+    );
+  if (target === "/etc/consul.d" || (command !== "" && !command.includes(`${executable} agent`))) {
+    refusals.push(
+      `The agent doesn't run as ${executable} under the rollcall unit. Use rollcall secure export to install its files.`,
+    );
+  }
+  return { unitFiles, directories, refusals, warnings };
+}
+
+export async function createUser(platform: Platform): Promise<void> {
+  if ((await tryProgram(platform, ["getent", "passwd", "rollcall"])).isOk) return;
+  const hasGroup = (await tryProgram(platform, ["getent", "group", "rollcall"])).isOk;
+  const group = hasGroup ? "--gid=rollcall" : "--user-group";
+  const flags = ["--system", group, `--home-dir=${HOME}`, "--shell=/usr/sbin/nologin"];
+  await runProgram(platform, ["useradd", ...flags, "rollcall"]);
+}
+
+export async function setUpService(
+  platform: Platform,
+  { unitFiles, directories }: ServicePlan,
+): Promise<void> {
+  const { disk } = platform;
+  for (const path of directories) {
+    // A directory that is in use keeps its owner. An empty one can be a new file system.
+    if (((await disk.list(path)) ?? []).some(({ name }) => name !== "lost+found")) continue;
+    await runProgram(platform, ["install", "-d", "-m0750", "-orollcall", "-grollcall", "--", path]);
+  }
+  for (const [path, text] of unitFiles) {
+    await disk.makeDirectory(dirname(path));
+    await disk.replace(path, Buffer.from(text), { mode: 0o644 });
+  }
+}

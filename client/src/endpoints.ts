@@ -167,6 +167,23 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly DrainNotice[] | null;
   };
+  /** Check whether the datacenter has a cluster. */
+  "GET /v1/agent/cluster": {
+    readonly query: {};
+    readonly body: undefined;
+    readonly answer: ClusterState;
+  };
+  /** Create the datacenter's cluster. */
+  "PUT /v1/agent/cluster": {
+    readonly query: {
+      /** The node name of a server. List all servers, including this one. */
+      readonly server?: string | readonly string[];
+      /** The name of the backup in the body, if any. */
+      readonly backup?: string;
+    };
+    readonly body: Uint8Array | string;
+    readonly answer: unknown;
+  };
   /** List this agent's checks. */
   "GET /v1/agent/checks": {
     readonly query: {
@@ -3156,6 +3173,30 @@ export interface CheckUpdate {
   readonly Status?: string;
   /** A human-readable explanation of the status, stored as the check's output. */
   readonly Output?: string;
+}
+
+export interface ClusterState {
+  /** The node name of the answering server. */
+  readonly Node: string;
+  /** The datacenter of the answering server. */
+  readonly Datacenter: string;
+  /** Whether the answering server knows a leader. */
+  readonly HasLeader: boolean;
+  /** The name of the backup from which the cluster was created, or empty. */
+  readonly Backup: string;
+  /** The answering server, and the live servers that it or the agents at its join addresses know. */
+  readonly Servers: readonly ClusterStateServer[] | null;
+}
+
+export interface ClusterStateServer {
+  /** The server's node name. */
+  readonly Name: string;
+  /** `member` if the server has a cluster's data, `empty` if it waits for a cluster, `bootstrapping` if it is empty and has `bootstrap` or `bootstrap_expect`, and `unknown` if it did not answer. */
+  readonly State: string;
+  /** Whether the server is a read replica, which never votes. */
+  readonly ReadReplica: boolean;
+  /** Whether the server votes in the answering server's cluster. */
+  readonly Voter: boolean;
 }
 
 export interface CompiledDiscoveryChain {

@@ -35,7 +35,7 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
   },
   "own-features": {
     http: [
-      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|history|usage\/|agent\/(ready|top|drain)|watch\/|connect\/(troubleshoot|intentions\/restore)|acl\/(explain|record|restore|oidc)))/,
+      /^only Rollcall has \w+ \/(debug\/pprof|v1\/(openapi|history|usage\/|agent\/(ready|top|drain|cluster)|watch\/|connect\/(troubleshoot|intentions\/restore)|acl\/(explain|record|restore|oidc)))/,
       /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage|reports|notify|features|top)|internal\/(ui\/(summary|agent)|hidden-readers))/,
       /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
       /x-rollcall-fence: missing/,

@@ -7,6 +7,7 @@ import type {
   CaRoots,
   CheckDefinition,
   CheckServiceNode,
+  ClusterCreation,
   DrainNotice,
   HealthCheck,
   IssuedCertificate,
@@ -276,6 +277,8 @@ export interface HttpContext {
   readonly cache: AgentCache;
   readonly recorder: CallRecorder;
   readonly snapshots: Snapshots;
+  /** Undefined unless the agent is a server with a data directory. */
+  readonly clusterCreation?: ClusterCreation | undefined;
   /**
    * Performs the TLS handshake of a connection to the HTTPS port. Resolves with undefined if it
    * failed.

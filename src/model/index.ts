@@ -86,6 +86,7 @@ export {
   unknownFieldsOf,
   withUnknownFieldsOf,
 } from "./schema/unknown-fields.ts";
+export * from "./reports/cluster-state.ts";
 export * from "./reports/drain-notice.ts";
 export {
   isProcessCheck,

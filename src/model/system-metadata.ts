@@ -10,6 +10,8 @@ export const SYSTEM_METADATA = {
   managementToken: "server-management-token",
   /** The start of the keys that record purges of past values. Only Rollcall reads them. */
   purgePrefix: "history-purge-",
+  /** The name of the backup from which the cluster was created. Only Rollcall reads it. */
+  origin: "created-from-backup",
 } as const;
 
 export const SystemMetadataEntry = struct("SystemMetadataEntry", {

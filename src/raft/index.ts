@@ -28,6 +28,7 @@ export { isHeartbeat } from "./core/messages.ts";
 export { recoverByPeersJson } from "./repair/peers-json.ts";
 export type { PeersJsonOptions } from "./repair/peers-json.ts";
 export { startRaft } from "./raft.ts";
+export { prepareFirstState, type FirstSnapshot } from "./repair/create-log.ts";
 export { bootstrap, recoverCluster } from "./repair/recover-cluster.ts";
 export type { RecoveryOptions } from "./repair/recover-cluster.ts";
 export { memorySnapshotStore, openSnapshotStore } from "./snapshots/snapshot-store.ts";

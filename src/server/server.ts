@@ -5,7 +5,7 @@
  */
 import type { PermissionSource } from "../acl/index.ts";
 import type { GrpcService } from "../grpc/index.ts";
-import { SYSTEM_METADATA } from "../model/index.ts";
+import { SYSTEM_METADATA, type ClusterCreation } from "../model/index.ts";
 import { DisposableScope, type Gauge } from "../platform/index.ts";
 import { callerOf, knownServer } from "../rpc/index.ts";
 import type {
@@ -20,6 +20,7 @@ import type {
 import { catalogInstances, type CatalogInstances } from "./start/catalog-instances.ts";
 import { ClockComparison } from "./monitoring/clock-comparison.ts";
 import type { Bootstrapper } from "./consensus/bootstrapper.ts";
+import { ClusterCreator } from "./consensus/cluster-creator.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import { ServerNotifications } from "./reports/notifications.ts";
 import type { AnswerDns } from "./dataplane/index.ts";
@@ -67,6 +68,8 @@ export interface Server extends AsyncDisposable {
   readonly delegate: Delegate;
   readonly consensus: Consensus;
   readonly snapshots: Snapshots;
+  /** Undefined for a development server. */
+  readonly clusterCreation: ClusterCreation | undefined;
   /** Resolves tokens, if possible from the state store; undefined if access control is disabled. */
   readonly permissions: PermissionSource | undefined;
   /**
@@ -325,6 +328,10 @@ function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Serv
     delegate,
     consensus,
     snapshots: parts.snapshots,
+    clusterCreation:
+      consensus instanceof RaftConsensus
+        ? scope.use(new ClusterCreator(setup, { ...parts, consensus, gates: raft.gates }))
+        : undefined,
     permissions: parts.tokens,
     serverToken: () => parts.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "",
     get gauges() {

@@ -85,6 +85,7 @@ export async function openHttpPorts(
     audit,
     reportFailOpen,
     snapshots: rpcRate.limitSnapshots(role.snapshots),
+    clusterCreation: role.kind === "server" ? role.clusterCreation : undefined,
     acceptTls: (stream, peer) => tls.acceptHttps(stream, peer),
     logs: { subscribe: (sink) => options.logger.subscribe?.(sink) ?? NO_SUBSCRIPTION },
     readWebUi: options.readWebUi ?? (() => Promise.resolve(undefined)),

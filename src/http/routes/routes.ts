@@ -9,6 +9,7 @@ import { aclTokenRoutes } from "./acl-token.ts";
 import { aclRestoreRoute } from "./acl-restore.ts";
 import { aclRoutes } from "./acl.ts";
 import { agentCheckRoutes } from "./agent-check.ts";
+import { agentClusterRoute } from "./agent-cluster.ts";
 import { agentDrainRoutes } from "./agent-drain.ts";
 import { agentHealthRoutes } from "./agent-health.ts";
 import { agentHostRoutes } from "./agent-host.ts";
@@ -49,6 +50,7 @@ const API_ROUTES: readonly Route[] = [
   ...agentRoutes,
   ...agentServiceRoutes,
   ...agentDrainRoutes,
+  agentClusterRoute,
   ...agentCheckRoutes,
   ...agentHealthRoutes,
   ...agentMetricsRoutes,

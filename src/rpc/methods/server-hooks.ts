@@ -25,6 +25,8 @@ export interface RaftStats {
   readonly Reason: string;
   /** The wall clock of the server, in milliseconds since 1970. 0 for Consul. */
   readonly WallMs: number;
+  /** The node ID of a server without a log. Otherwise it is empty, as it is for Consul. */
+  readonly ID: string;
 }
 
 /** The request of a server for the index that it must apply before it answers reads. */

@@ -67,6 +67,7 @@ export const STATUS = {
           Condition: extension(text()),
           Reason: extension(text()),
           WallMs: extension(int()),
+          ID: extension(text()),
         }),
       ),
     ),

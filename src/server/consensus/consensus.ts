@@ -219,5 +219,6 @@ export function raftStatsOf(
     Condition: isCurrent ? "" : kind,
     Reason: reason,
     WallMs: 0,
+    ID: "",
   };
 }

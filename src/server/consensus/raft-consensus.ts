@@ -9,11 +9,13 @@ import type { Logger, Platform } from "../../platform/index.ts";
 import {
   bootstrap,
   isVoter,
+  prepareFirstState,
   RaftError,
   startRaft,
   type Change,
   type Condition,
   type Configuration,
+  type FirstSnapshot,
   type Peer,
   type Raft,
   type RaftOptions,
@@ -260,18 +262,49 @@ export class RaftConsensus implements Consensus {
     if (storage === undefined || !this.isNew) return false;
     this.#subscription?.[Symbol.dispose]();
     await this.#raft?.[Symbol.asyncDispose]();
-    const configuration: Configuration = {
-      servers: servers.map(({ id, address }) => ({ id, address, suffrage: "voter" })),
-    };
     let isDone = true;
     try {
-      await bootstrap(storage.wal, configuration);
+      await bootstrap(storage.wal, configurationOfVoters(servers));
     } catch (error) {
       this.#options.logger.warn("failed to bootstrap cluster", { error: messageOf(error) });
       isDone = false;
     }
     await this.#run(storage);
     return isDone;
+  }
+
+  /**
+   * Creates a new cluster, whose other voters get its state from this server.
+   *
+   * @param confirm runs just before the creation takes effect, and prevents it by throwing
+   * @returns false if this server already has a log; nothing is changed then
+   */
+  async create(
+    voters: readonly Peer[],
+    snapshot: FirstSnapshot | undefined,
+    confirm: () => Promise<void>,
+  ): Promise<boolean> {
+    const storage = this.#storage;
+    const isAllowed = (): boolean => this.isNew && !this.#isClosed;
+    if (storage === undefined || !isAllowed()) return false;
+    await using first = await prepareFirstState(storage, configurationOfVoters(voters), snapshot);
+    await confirm();
+    if (!isAllowed()) return false;
+
+    const commit = async (): Promise<boolean> => {
+      this.#subscription?.[Symbol.dispose]();
+      await this.#raft?.[Symbol.asyncDispose]();
+      // A leader's entries can arrive until Raft has stopped.
+      if (!isAllowed()) return false;
+      await first.commit();
+      return true;
+    };
+    const committing = commit();
+    this.#restarting = Promise.allSettled([committing])
+      .then(() => this.#run(storage))
+      .catch((error: unknown) => this.#options.onFailure(error as Error));
+    await this.#restarting;
+    return await committing;
   }
 
   async apply(command: Command, stamp?: CommandStamp): Promise<ApplyResult> {
@@ -354,6 +387,10 @@ export class RaftConsensus implements Consensus {
     for (const listener of this.#listeners) listener();
   }
 }
+
+const configurationOfVoters = (voters: readonly Peer[]): Configuration => ({
+  servers: voters.map(({ id, address }) => ({ id, address, suffrage: "voter" })),
+});
 
 /** Reasons for which Raft refuses a command before it is in the log. */
 const NEVER_PROPOSED: ReadonlySet<RaftError["reason"]> = new Set(["notLeader", "transferring"]);

@@ -61,7 +61,7 @@ export function createRpcPort(setup: ServerSetup, options: PortOptions): RpcPort
 
 /** Returns the handlers of RPC calls. The hooks answer the methods that have no endpoint. */
 function createHandlers(
-  { platform, config, tls, pool, lookup, recorder }: ServerSetup,
+  { platform, config, tls, pool, lookup, recorder, nodeId }: ServerSetup,
   {
     quota,
     raft,
@@ -84,6 +84,7 @@ function createHandlers(
       raftStats: () => ({
         ...raftStatsOf(raft.consensus, config.isReadReplica, quota.excess),
         WallMs: platform.clock.wallMs(),
+        ID: raft.consensus.lastIndex === 0 ? nodeId : "",
       }),
       // A new leader writes the first tokens and config entries before it is ready. Until then,
       // followers forward their reads. So does a follower with a wrong state that it cannot repair.

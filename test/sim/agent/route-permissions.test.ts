@@ -208,8 +208,8 @@ const OPERATIONS: readonly Named[] = ROUTES.flatMap(
   ({ path, operations }) =>
     [...operations].map(([method, operation]) => [`${method} ${path}`, operation] as const),
   // Without a backend, it responds with 404 to every caller. http/routes/metrics-proxy.test.ts has
-  // its permissions.
-).filter(([name]) => !name.includes("metrics-proxy"));
+  // its permissions. `agent/cluster` takes only the recovery token (create-cluster.test.ts).
+).filter(([name]) => !/metrics-proxy|agent\/cluster/.test(name));
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>
   /connect\/|discovery|\/v1\/config|federation|gateway-|topology|health\/ingress/.test(name);

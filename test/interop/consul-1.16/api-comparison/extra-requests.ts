@@ -48,6 +48,8 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["GET", "/v1/agent/top?duration=1ms"],
   ["PUT", "/v1/agent/drain/unknown"],
   ["GET", "/v1/agent/drains"],
+  ["GET", "/v1/agent/cluster"],
+  ["PUT", "/v1/agent/cluster"],
   ["PUT", "/v1/operator/verify"],
   ["PUT", "/v1/operator/notify/test"],
   ["GET", "/v1/internal/federation-states/mesh-gateways"],

@@ -1,0 +1,169 @@
+/**
+ * Creates a cluster on an operator's request, empty or from a backup.
+ *
+ *     all servers are empty ─► verify and write the backup ─► all are still empty ─► commit it
+ *
+ * Only this server writes the first state, and that state has all listed servers as its voters. So
+ * the usual election and replication follow, and no write is ever acknowledged by a single disk.
+ */
+import { messageOf, RollcallError } from "../../errors/index.ts";
+import {
+  SYSTEM_METADATA,
+  validateCreation,
+  type ClusterCreation,
+  type ClusterState,
+} from "../../model/index.ts";
+import { paced } from "../../platform/index.ts";
+import type { FirstSnapshot, Peer } from "../../raft/index.ts";
+import type { KnownServer, RpcPool } from "../../rpc/index.ts";
+import type { FeatureGates } from "../gates/feature-gates.ts";
+import { keepOwnPurges } from "../history/index.ts";
+import type { StorageQuota } from "../quota/storage-quota.ts";
+import type { ServerSetup } from "../server-setup.ts";
+import { decodeArchive } from "../snapshot/index.ts";
+import { decodeSnapshot, encodeSnapshot, ReadView, type Store } from "../state/index.ts";
+import type { RaftConsensus } from "./raft-consensus.ts";
+
+/** The time that another server has to report its log. */
+const ANSWER_TIMEOUT_MS = 3000;
+
+interface CreatorParts {
+  readonly consensus: RaftConsensus;
+  readonly gates: FeatureGates;
+  readonly store: Store;
+  readonly quota: StorageQuota;
+  readonly rpc: RpcPool;
+}
+type Backup = NonNullable<Parameters<ClusterCreation["create"]>[1]>;
+type SurveyedServer = Peer & NonNullable<ClusterState["Servers"]>[number];
+
+const conflict = (reason: string): RollcallError =>
+  new RollcallError("request/conflict", `No cluster was created: ${reason}`);
+
+export class ClusterCreator implements ClusterCreation, Disposable {
+  readonly #setup: ServerSetup;
+  readonly #parts: CreatorParts;
+  readonly #stopped = new AbortController();
+  #isCreating = false;
+
+  constructor(setup: ServerSetup, parts: CreatorParts) {
+    this.#setup = setup;
+    this.#parts = parts;
+  }
+
+  async readState(): Promise<ClusterState> {
+    return this.#stateOf(await this.#survey());
+  }
+
+  async create(names: readonly string[], backup?: Backup): Promise<void> {
+    const { config, logger } = this.#setup;
+    if (config.isReadReplica || !names.includes(config.nodeName)) {
+      const text = `${config.nodeName} must be one of the listed servers, and not a read replica`;
+      throw new RollcallError("request/bad", text);
+    }
+    if (this.#isCreating) throw conflict("another request is creating it");
+
+    this.#isCreating = true;
+    try {
+      const voters = await this.#findVoters(names);
+      const snapshot = backup && (await this.#readBackup(backup));
+      const isCreated = await this.#parts.consensus.create(voters, snapshot, async () => {
+        // The upload and the writing of a backup can take minutes.
+        const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id).toSorted();
+        const current = backup === undefined ? voters : await this.#findVoters(names);
+        if (idsOf(current).join() !== idsOf(voters).join()) throw conflict("a server was replaced");
+      });
+      if (!isCreated) throw conflict(`${config.nodeName} already has the data of a cluster`);
+      logger.info("created the cluster", { servers: names.join(), backup: backup?.name ?? "" });
+    } catch (error) {
+      logger.warn("failed to create the cluster", { error: messageOf(error) });
+      throw error;
+    } finally {
+      this.#isCreating = false;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopped.abort();
+  }
+
+  /** @throws {RollcallError} `request/conflict` unless a cluster may be created now */
+  async #findVoters(names: readonly string[]): Promise<readonly Peer[]> {
+    const servers = await this.#survey();
+    const reason = validateCreation(this.#stateOf(servers), names);
+    if (reason !== undefined) throw conflict(reason);
+    return servers.filter(({ ReadReplica }) => !ReadReplica);
+  }
+
+  /** Verifies and decodes a whole backup, and returns the snapshot that the log continues. */
+  async #readBackup({ name, archive }: Backup): Promise<FirstSnapshot> {
+    const { platform, skipsType } = this.#setup;
+    const { clock, scheduler } = platform;
+    const { store, quota, gates } = this.#parts;
+    const requireRoom = (sizeBytes: number): void => quota.requireRoomForState(sizeBytes);
+    const decode = (slices: AsyncIterable<Uint8Array>) =>
+      decodeSnapshot(slices, { scheduler, skipsType, requireRoom });
+    const { meta, content } = await decodeArchive(archive, decode, undefined, clock);
+    gates.requireRestorable(new ReadView(content.tables));
+
+    const index = meta.Index + 1;
+    const indexes = { CreateIndex: meta.Index, ModifyIndex: meta.Index };
+    keepOwnPurges(content.tables, store.snapshot());
+    content.tables.systemMetadata.put({ Key: SYSTEM_METADATA.origin, Value: name, ...indexes });
+    return { index, slices: paced(encodeSnapshot(content), scheduler, "snapshots") };
+  }
+
+  #stateOf(servers: readonly SurveyedServer[]): ClusterState {
+    const { config } = this.#setup;
+    const { consensus, store } = this.#parts;
+    return {
+      Node: config.nodeName,
+      Datacenter: config.datacenter,
+      HasLeader: consensus.leader !== undefined,
+      Backup: store.view().systemMetadata(SYSTEM_METADATA.origin) ?? "",
+      Servers: servers,
+    };
+  }
+
+  /** Asks each live server for its log. The result starts with this server. */
+  async #survey(): Promise<readonly SurveyedServer[]> {
+    const { config, self, lookup, pool } = this.#setup;
+    const { consensus } = this.#parts;
+    // The pool of a wiped server can lack the cluster that its join addresses know.
+    const reported = consensus.isNew ? await pool.askJoinAddresses(this.#stopped.signal) : [];
+    const live = [...reported, ...lookup.all].filter(
+      ({ status, name, address }) =>
+        status === "alive" && name !== config.nodeName && address !== self.address,
+    );
+    const others = new Map(live.map((server) => [server.name, server])).values();
+    const answers = await Promise.all([...others].map((server) => this.#ask(server)));
+
+    const bootstraps = config.bootstrap || config.bootstrapExpect > 0;
+    const own = {
+      ...self,
+      Name: config.nodeName,
+      State: consensus.isNew ? (bootstraps ? "bootstrapping" : "empty") : "member",
+      ReadReplica: config.isReadReplica,
+    };
+    return [own, ...answers].map((server) => ({
+      ...server,
+      Voter: consensus.members.some(({ id, isVoter }) => id === server.id && isVoter),
+    }));
+  }
+
+  async #ask({ id, name, address, tags }: KnownServer): Promise<Omit<SurveyedServer, "Voter">> {
+    const limits = { timeoutMs: ANSWER_TIMEOUT_MS };
+    const stats = await this.#parts.rpc
+      .call({ name, address }, "Status.RaftStats", {}, limits)
+      .catch(() => undefined);
+
+    let State = "empty";
+    if (stats === undefined) State = "unknown";
+    else if (stats.LastIndex > 0 || stats.Condition === "damaged") State = "member";
+    else if (tags.Bootstrap || tags.Expect > 0) State = "bootstrapping";
+    // The pool can still have the node ID that a server had before it was wiped. That ID would
+    // never vote.
+    else if (stats.ID !== id || this.#setup.lookup.byId(id) === undefined) State = "unknown";
+    return { id, address, Name: name, State, ReadReplica: tags.NonVoter };
+  }
+}

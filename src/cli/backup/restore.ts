@@ -7,15 +7,27 @@ import { secondsTimestamp } from "../../platform/index.ts";
 import { scanBackup } from "../../server/backup/index.ts";
 import { ReadView, type Tables } from "../../server/state/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
-import { clientFlags, serverFlags } from "../base/client-flags.ts";
-import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
+import { readApiConfig } from "../api/api-config.ts";
+import { serverFlags } from "../base/client-flags.ts";
+import {
+  checkArgumentCount,
+  Failure,
+  prefixErrors,
+  type Command,
+  type CommandContext,
+} from "../base/command.ts";
 import { confirmTarget, confirmTargetFlag, readTargetDatacenter } from "../api/confirm-target.ts";
 import { flag } from "../base/flags.ts";
 import { formatCount } from "../kv/sync/key-folder.ts";
 import { Progress } from "../output/progress.ts";
 import { formatNotes, formatStep, showsValues, valuesFlag } from "../plan/format-plan.ts";
 import { applyPlan, connectPlanner, orRefusal } from "../plan/run-plan.ts";
-import { fromFlag, selectBackup, type SelectedBackup } from "./backup-source.ts";
+import { connectionFlags } from "../secure/acl-connection.ts";
+import { createDatacenters } from "../secure/create-cluster.ts";
+import { FirstServer } from "../secure/create-request.ts";
+import { findClusterDirectory, readDirectory } from "../secure/directory/index.ts";
+import { keyFileFlag } from "./backup-keys.ts";
+import { fromFlag, selectBackup, type BackupChoice, type SelectedBackup } from "./backup-source.ts";
 
 export const backupRestore: Command = {
   name: "backup restore",
@@ -31,18 +43,33 @@ Usage: rollcall backup restore [options] [NAME]
   overwrites existing keys if you pass -force. Otherwise, it restores the missing
   keys, lists those that differ from the backup, and exits with code 1.
 
+  After losing all servers, start empty ones and pass -new-cluster and -from.
+  This creates the cluster with the backup's data in place, and then updates the
+  tokens as "rollcall secure create-tokens" does. Without a secure directory,
+  also pass -servers, and one server's address and agent_recovery token.
+
       $ rollcall backup restore
-      $ rollcall backup restore -key=app/`,
+      $ rollcall backup restore -key=app/
+      $ rollcall backup restore -new-cluster -from=saved`,
   flags: [
     fromFlag,
+    keyFileFlag,
     flag("text", "key", "Restore only this key, or the keys in this folder."),
     flag("bool", "force", "With -key, overwrite keys that differ from the backup."),
+    flag("bool", "new-cluster", "Create the cluster from the backup, on servers without data."),
+    flag(
+      "text",
+      "servers",
+      "With -new-cluster, the node names of all servers, separated by commas. Default: the servers in the secure directory.",
+    ),
     valuesFlag,
     confirmTargetFlag,
-    ...clientFlags,
+    ...connectionFlags,
     ...serverFlags,
   ],
   async run(context) {
+    if (context.flags.bool("new-cluster")) return await restoreNewCluster(context);
+    if (context.flags.has("servers")) throw new Failure("The -servers flag requires -new-cluster.");
     const backup = await readBackup(context);
     using api = await createApiClient(context);
 
@@ -60,7 +87,7 @@ Usage: rollcall backup restore [options] [NAME]
   },
 };
 
-interface VerifiedBackup extends SelectedBackup {
+export interface VerifiedBackup extends SelectedBackup {
   readonly index: number;
   /** The keys that `-key` selects. None may be written before the checksums are verified. */
   readonly entries: readonly DirEntry[];
@@ -71,12 +98,16 @@ interface VerifiedBackup extends SelectedBackup {
  *
  * @throws {Failure} if it is damaged, or if the user has not named it and may expect another one
  */
-async function readBackup(context: CommandContext): Promise<VerifiedBackup> {
+export async function readBackup(
+  context: CommandContext,
+  choice?: BackupChoice,
+): Promise<VerifiedBackup> {
   const { args, flags, platform } = context;
   using progress = new Progress(context, "Looking for the backup");
-  const backup = await selectBackup(context);
+  const backup = await selectBackup(context, choice);
   const { name } = backup;
-  if (backup.isDoubtful && args.length === 0) {
+  const isNamed = (choice === undefined ? args[0] : choice.name) !== undefined;
+  if (backup.isDoubtful && !isNamed) {
     throw new Failure(`Nothing was restored. To restore ${name} anyway, pass its name.`);
   }
 
@@ -94,7 +125,7 @@ async function readBackup(context: CommandContext): Promise<VerifiedBackup> {
   });
   const index = await prefixErrors(`${name} is damaged`, scanning);
 
-  if (!hasData && args.length === 0) {
+  if (!hasData && !isNamed) {
     throw new Failure(
       `Nothing was restored: ${name} contains no keys, services or config entries, so it may be a new cluster's first backup. Pass -from to use other backups, or pass its name to restore it anyway.`,
     );
@@ -106,6 +137,41 @@ async function readBackup(context: CommandContext): Promise<VerifiedBackup> {
 function hasUserData({ kv, configEntries, services }: Tables): boolean {
   if (kv.size > 0 || configEntries.size > 0) return true;
   return [...services.rows.entries()].some(([, { Service }]) => Service.Service !== "consul");
+}
+
+/** Creates a cluster from a backup. That replaces no data, so it needs no confirmation. */
+async function restoreNewCluster(context: CommandContext): Promise<number> {
+  const { args, flags, platform } = context;
+  checkArgumentCount(args, 1);
+  if (flags.has("key") || flags.text("from") === "") {
+    throw new Failure("The -new-cluster flag requires -from, and can't be combined with -key.");
+  }
+  const choice = { from: flags.text("from"), name: args[0], keyFile: flags.text("key-file") };
+  const wanted = flags.text("datacenter").toLowerCase();
+
+  if (flags.has("servers")) {
+    const config = await prefixErrors("Error connecting to the server", readApiConfig(context));
+    const names = flags.text("servers").split(",");
+    using server = new FirstServer(context, { configs: [config], names });
+    const datacenter = await server.readDatacenter();
+    if (wanted !== "" && wanted !== datacenter) {
+      throw new Failure(`Nothing was restored: the server is in ${datacenter}, not in ${wanted}.`);
+    }
+    const backup = await readBackup(context, { ...choice, datacenter });
+    await server.create(backup);
+    await server.waitForVoters([backup.name]);
+    return 0;
+  }
+
+  const secureDir = await findClusterDirectory(context);
+  const directory = await readDirectory(platform.disk, secureDir);
+  if (directory.machines.length === 0) {
+    throw new Failure(`${secureDir} lists no servers. Pass -directory or -servers.`);
+  }
+  const backup = await readBackup(context, { ...choice, secureDir, datacenter: wanted });
+  const restore = { datacenter: wanted || backup.datacenter, backup };
+  await createDatacenters(context, directory, { restore });
+  return 0;
 }
 
 async function restoreAll(

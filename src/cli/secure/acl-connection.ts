@@ -10,7 +10,7 @@ import { policyKind, type Policy } from "../acl/policy-kind.ts";
 import { tokenKind, type Token } from "../acl/token-kind.ts";
 import { ApiClient, isTlsFailure } from "../api/api-client.ts";
 import { writeIfUnchanged } from "../api/retry-edit.ts";
-import { readApiConfig } from "../api/api-config.ts";
+import { parseApiAddress, readApiConfig, type ApiConfig } from "../api/api-config.ts";
 import { clientFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { flag, type CommandFlag } from "../base/flags.ts";
@@ -19,12 +19,16 @@ import {
   haveCommonKey,
   parseCertificates,
   readOptionalFile,
-} from "./cluster-directory.ts";
+  serversOf,
+  variableOf,
+  type ClusterDirectory,
+} from "./directory/index.ts";
+import { httpsUrlOf } from "./cluster-files.ts";
 
 const DEFAULT_TIMEOUT_MS = 120_000;
 /** A server waits 7 seconds for a leader before it answers with an error. */
-const REQUEST_TIMEOUT_MS = 20_000;
-const RETRY_INTERVAL_MS = 1000;
+export const REQUEST_TIMEOUT_MS = 20_000;
+export const RETRY_INTERVAL_MS = 1000;
 /** Errors that do not end by themselves. A new cluster answers `ACL not found` for a moment. */
 const isLasting = (error: RollcallError): boolean =>
   LASTING_REASONS.has(reasonOf(error)) || isTlsFailure(error);
@@ -48,6 +52,9 @@ export const connectionFlags: readonly CommandFlag[] = [
   }),
 ];
 
+export const timeoutMsOf = ({ flags }: CommandContext): number =>
+  flags.has("timeout") ? flags.durationMs("timeout") : DEFAULT_TIMEOUT_MS;
+
 /**
  * Returns the value that `operator/environment.sh` gives a variable, or "" if it gives none, or one
  * that only a shell can compute.
@@ -57,9 +64,7 @@ export async function readOperatorVariable(
   root: string,
   name: "CONSUL_HTTP_ADDR" | "CONSUL_HTTP_TOKEN",
 ): Promise<string> {
-  const script = await readOptionalFile(disk, `${root}/operator/environment.sh`);
-  const assignment = new RegExp(`^export ${name}=(["']?)([^\\s"'$\`]*)\\1\\s*$`, "gm");
-  return [...script.matchAll(assignment)].at(-1)?.[2] ?? "";
+  return variableOf(await readOptionalFile(disk, `${root}/operator/environment.sh`), name);
 }
 
 /**
@@ -89,7 +94,7 @@ async function readDefaults(
  *
  * @throws {Failure} if the two directories have no authority in common
  */
-async function requireSameCluster(
+export async function requireSameCluster(
   { platform: { disk, host } }: CommandContext,
   root: string,
 ): Promise<void> {
@@ -104,35 +109,54 @@ async function requireSameCluster(
   );
 }
 
+/**
+ * Returns the configurations to try in turn. The address of a server, also of a removed one that a
+ * shell still has, stands for all servers of the primary datacenter.
+ */
+function withOtherServers(config: ApiConfig, directory: ClusterDirectory): readonly ApiConfig[] {
+  const urlsOf = (servers: readonly { address: string }[]): readonly string[] =>
+    servers.map(({ address }) => httpsUrlOf(address));
+  const current = urlsOf(serversOf(directory, directory.primary));
+  const { origin, tls } = config;
+  const isServer = [...current, ...urlsOf(directory.record.removed)].includes(origin);
+  if (tls === undefined || !isServer || current.length === 0) return [config];
+  return current
+    .toSorted((a, b) => Number(b === origin) - Number(a === origin))
+    .map((url) => ({ ...config, ...parseApiAddress(url, { ssl: true, tls }) }));
+}
+
 /** The requests throw a `RollcallError` if they fail, so run them within `retry`. */
 export class AclConnection implements Disposable {
   readonly #context: CommandContext;
-  readonly #api: ApiClient;
+  /** The first client gets the requests. */
+  readonly #clients: ApiClient[];
   readonly #inTime = new Api((request) => this.#send(request));
   readonly #endMs: number;
   #isWaiting = false;
 
-  private constructor(context: CommandContext, api: ApiClient) {
-    const { flags, platform } = context;
+  private constructor(context: CommandContext, configs: readonly ApiConfig[]) {
     this.#context = context;
-    this.#api = api;
-    const timeoutMs = flags.has("timeout") ? flags.durationMs("timeout") : DEFAULT_TIMEOUT_MS;
-    this.#endMs = platform.clock.now() + timeoutMs;
+    this.#clients = configs.map((config) => new ApiClient(config, context.platform));
+    this.#endMs = context.platform.clock.now() + timeoutMsOf(context);
   }
 
   /**
-   * @param primary the datacenter that gets all requests, because the others may have old copies
+   * @param directory its primary datacenter gets all requests, because the others may have old
+   *   copies
    * @throws {Failure} if the settings for the connection are invalid, or those of another cluster
    */
   static async open(
     context: CommandContext,
-    { root, primary }: Readonly<Record<"root" | "primary", string>>,
+    directory: ClusterDirectory | Pick<ClusterDirectory, "root" | "primary">,
   ): Promise<AclConnection> {
+    const { root, primary } = directory;
     await requireSameCluster(context, root);
     const reading = readApiConfig(context, await readDefaults(context, root));
     const config = await prefixErrors("Error connecting to the cluster", reading);
     const query = primary === "" ? [] : ([["dc", primary]] as const);
-    return new AclConnection(context, new ApiClient({ ...config, query }, context.platform));
+    const first = { ...config, query };
+    const isFixed = context.flags.has("http-addr") || !("machines" in directory);
+    return new AclConnection(context, isFixed ? [first] : withOtherServers(first, directory));
   }
 
   /**
@@ -157,6 +181,7 @@ export class AclConnection implements Disposable {
         }
         if (!this.#isWaiting) stderr(`Waiting for the cluster: ${reason}\n`);
         this.#isWaiting = true;
+        this.#clients.push(...this.#clients.splice(0, 1));
       }
       await pause(platform.clock, RETRY_INTERVAL_MS, new AbortController().signal);
     }
@@ -184,25 +209,28 @@ export class AclConnection implements Disposable {
   }
 
   /** @param credential the token of the request, by default that of the command */
-  async createToken(token: Partial<Token>, credential?: string): Promise<void> {
+  async createToken(token: Partial<Token>, credential?: string): Promise<Token> {
     const body = tokenKind.encode({ ...ZERO_TOKEN, ...token });
-    await this.#inTime.call("PUT /v1/acl/token", { body, token: credential });
+    return await this.#inTime.call("PUT /v1/acl/token", { body, token: credential });
   }
 
-  /** @param credential the token of the request */
-  async deleteToken({ AccessorID }: Token, credential: string): Promise<void> {
+  /** @param credential the token of the request, by default that of the command */
+  async deleteToken({ AccessorID }: Token, credential?: string): Promise<void> {
     await this.#inTime.call("DELETE /v1/acl/token/:accessor", {
       path: AccessorID,
       token: credential,
     });
   }
 
+  async findPolicy(name: string): Promise<Policy | undefined> {
+    const read = { path: name, query: CONSISTENT };
+    return await this.#inTime.callIfFound("GET /v1/acl/policy/name/:name", read);
+  }
+
   /** Returns the policy with this name, and creates it first if there is none. */
   async findOrCreatePolicy(policy: Partial<Policy> & Pick<Policy, "Name">): Promise<Policy> {
-    const read = { path: policy.Name, query: CONSISTENT };
-    const found = await this.#inTime.callIfFound("GET /v1/acl/policy/name/:name", read);
     return (
-      found ??
+      (await this.findPolicy(policy.Name)) ??
       (await policyKind.create(this.#inTime, policyKind.encode({ ...ZERO_POLICY, ...policy })))
     );
   }
@@ -224,15 +252,16 @@ export class AclConnection implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#api[Symbol.dispose]();
+    for (const client of this.#clients) client[Symbol.dispose]();
   }
 
   async #send(request: ApiRequest): Promise<ApiResponse> {
     const timeoutError = () => new RollcallError("net/dial", "the agent is not responding");
     const { clock } = this.#context.platform;
     using deadline = deadlineSignal(clock, REQUEST_TIMEOUT_MS, { timeoutError });
+    const [client] = this.#clients as [ApiClient];
     try {
-      return await this.#api.send({ ...request, signal: deadline.signal });
+      return await client.send({ ...request, signal: deadline.signal });
     } catch (error) {
       throw deadline.signal.aborted ? timeoutError() : error;
     }

@@ -27,12 +27,12 @@ describe("secure add-datacenter", { tags: "ci" }, () => {
     ]) {
       expect(await secure(...args), args.join(" ")).toMatchObject({ exitCode: 0, stderr: "" });
     }
-    expect((await secure("create-tokens")).stdout).toBe("All agent tokens exist.\n");
 
     await machines.start(SECONDARY, "us-server-1");
     await platform.clock.until(machines.agentAt(SECONDARY).agent.joinConfigured("wan"));
     await platform.clock.run(SETTLE_MS);
     await machines.start(ADDED, "us-server-2");
+    expect((await secure("create-tokens")).stdout).toMatch(/^(.* of us\.\n)?All agent tokens/);
     await machines.start(CLIENT, "us-nodes/app-1");
     await platform.clock.run(2 * SETTLE_MS);
     // Only an agent whose token works registers its tagged addresses.

@@ -1,27 +1,35 @@
-/** Creates the tokens whose secrets are in the configuration files of the agents. */
+/** Makes the tokens of a cluster match its directory. */
 import { createHash } from "node:crypto";
+import { wallMsOf } from "../../encoding/go/index.ts";
 import { IDENTITY_NAME } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import type { Token } from "../acl/token-kind.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import { AclConnection } from "./acl-connection.ts";
+import { quote } from "./cluster-files.ts";
+import { readNewestTime, TokenRecord, withNewestTime } from "./create-record.ts";
 import {
   AWAITS_TOKENS,
-  primaryDatacenterOf,
-  readAgentDirectories,
+  readDirectory,
+  readOptionalFile,
   type AgentDirectory,
-} from "./agent-directories.ts";
-import { readOptionalFile } from "./cluster-directory.ts";
-import { COMPLETE_RECORD_LINE, quote, TOKEN_RECORD_FILE } from "./cluster-files.ts";
+  type ClusterDirectory,
+  type Person,
+} from "./directory/index.ts";
+import { deleteReplacedTokens } from "./management-token.ts";
 
 /** A token that the files of an agent need. */
 export interface AgentToken {
   /** Completes "the token of …". */
   readonly holder: string;
+  /** The name for `-recreate`, if that is not `holder`. */
+  readonly name?: string;
   readonly token: Partial<Token> & Pick<Token, "SecretID">;
   /** The policy that the token gets. It is created together with the token. */
   readonly policy?: Partial<Policy> & Pick<Policy, "Name" | "Rules">;
+  /** The names of existing policies that the token gets instead. */
+  readonly policyNames?: readonly string[];
 }
 
 const DNS_POLICY = {
@@ -52,6 +60,7 @@ export function tokensOf(directory: AgentDirectory): readonly AgentToken[] {
   };
   const replication: AgentToken = {
     holder: `replication to ${datacenter}`,
+    name: `replication/${datacenter}`,
     token: {
       SecretID: setting("acl.tokens.replication"),
       Description: replicationDescription(datacenter),
@@ -88,128 +97,242 @@ function nodeTokenOf({ setting, datacenter, files }: AgentDirectory): AgentToken
   return { holder, token, policy };
 }
 
-const recordPath = (root: string): string => `${root}/${TOKEN_RECORD_FILE}`;
-
-const hashOf = ({ token }: AgentToken): string =>
-  createHash("sha256").update(token.SecretID).digest("hex");
-
-/** Adds a line to the record. Appending loses no line if several commands run at once. */
-async function addToRecord(disk: Disk, root: string, line: string): Promise<void> {
-  if ((await readOptionalFile(disk, recordPath(root))).includes(line)) return;
-  await disk.makeDirectory(`${root}/operator`);
-  await disk.append(recordPath(root), Buffer.from(`${line}\n`));
+/** Returns the token of a person, whose file `policies` has a policy's name on each line. */
+async function personTokenOf(disk: Disk, { name, path, token }: Person): Promise<AgentToken> {
+  const policyNames = (await readOptionalFile(disk, `${path}/policies`)).match(/\S+/g);
+  return {
+    holder: name,
+    token: { SecretID: token, Description: `User ${name.replace("users/", "")}` },
+    ...(policyNames === null ? { policy: DNS_POLICY } : { policyNames }),
+  };
 }
 
-interface TokenPlan {
-  readonly root: string;
-  readonly directories: readonly AgentDirectory[];
-  /** Whether tokens that have existed before are created too. */
-  readonly recreates: boolean;
+export interface TokenOptions {
+  /** The names of the tokens to create even if they were revoked. */
+  readonly recreate?: readonly string[];
+  /** Whether the operator has said that the data comes from a backup, maybe another cluster's. */
+  readonly isRestored?: boolean;
+  /** The subdirectories whose missing tokens are an error, such as `nodes/app-1`. Default: all. */
+  readonly names?: readonly string[];
+}
+
+interface WantedToken extends AgentToken {
+  /** The subdirectories that have its secret. */
+  readonly directories: Pick<AgentDirectory, "name" | "path">[];
+  /** Whether it may have existed even if the record lacks it. */
+  isOld: boolean;
 }
 
 /**
- * Creates those tokens of the directories that do not exist, and prints a line for each of them.
- * A missing token that has existed before may have been revoked, so it needs `recreates`.
+ * Deletes the tokens of removed names, and creates the tokens that have never existed or are newer
+ * than a restored backup. It prints a line for each change. The command needs `connectionFlags`.
  *
  * @throws {Failure} unless all tokens exist in the end
  */
-export async function createMissingTokens(
+export async function syncTokens(
   context: CommandContext,
-  acl: AclConnection,
-  { root, directories, recreates }: TokenPlan,
+  directory: ClusterDirectory,
+  options: TokenOptions = {},
 ): Promise<void> {
   const { disk } = context.platform;
-  const record = await readOptionalFile(disk, recordPath(root));
-  // Without a complete record, the tokens of each finished directory may have existed. The token of
-  // a client is always created together with its directory.
-  const isComplete = record.includes(COMPLETE_RECORD_LINE);
-  const older = directories.filter(
-    ({ name, awaitsTokens }) => !awaitsTokens && (!isComplete || name.includes("/")),
-  );
-  const olderHashes = new Set(older.flatMap(tokensOf).map(hashOf));
+  const { root } = directory;
+  const record = await TokenRecord.read(disk, root);
+  const wanted = await listWantedTokens(disk, directory, record);
+  const { recreate = [], names } = options;
+  const unknown = recreate.find((name) => !wanted.some((token) => hasName(token, name)));
+  if (unknown !== undefined) throw new Failure(`${root} has no token named ${unknown}.`);
 
-  const finished = new Set<string>();
-  const deleted: string[] = [];
-  for (const directory of directories) {
-    for (const wanted of tokensOf(directory)) {
-      const { holder, token } = wanted;
-      if (finished.has(token.SecretID)) continue;
-      finished.add(token.SecretID);
-      const action = `creating the token for ${holder}`;
-      const hash = hashOf(wanted);
-      if (recreates || !(olderHashes.has(hash) || record.includes(hash))) {
-        await acl.retry(action, () => createIfMissing(context, acl, wanted));
-      } else if ((await acl.retry(action, () => acl.findToken(token.SecretID))) === undefined) {
-        deleted.push(`  ${holder} (${directory.path})\n`);
-      }
-      await addToRecord(disk, root, hash);
-    }
-    await disk.remove(`${directory.path}/${AWAITS_TOKENS}`);
+  using acl = await AclConnection.open(context, directory);
+  await deleteReplacedTokens(context, acl, root);
+  await deleteRemovedTokens(context, acl, directory, wanted);
+  const missing = await createMissingTokens(context, acl, { ...options, wanted, record });
+  await record.markComplete();
+  for (const { path } of wanted.flatMap(({ directories }) => directories)) {
+    await disk.remove(`${path}/${AWAITS_TOKENS}`);
   }
-  await addToRecord(disk, root, COMPLETE_RECORD_LINE);
 
-  if (deleted.length === 0) return;
-  throw new Failure(
-    `These tokens may have existed before, but are missing from the cluster:\n${deleted.join("")}If you revoked a token, delete its agent's directory or change the secret in its files. If the cluster is new or was restored, run the command with -recreate.`,
+  const problems = missing.filter(
+    ({ directories }) =>
+      names === undefined || directories.some(({ name }) => names.includes(name)),
   );
+  if (problems.length === 0) return;
+  const list = problems.map(({ holder, directories }) => `  ${holder} (${directories[0]?.path})\n`);
+  const advice =
+    missing.length === wanted.length
+      ? "The cluster has none of this directory's tokens. If it has lost its data, restore a backup first (docs/runbooks/restore.md). If you have restored another cluster's backup, run rollcall secure create-tokens -recreate."
+      : `They may have been revoked. To keep a token revoked, remove its holder with rollcall secure remove. To make it valid again, name it:\n  rollcall secure create-tokens -recreate ${problems.map(nameOf).join(" ")}`;
+  throw new Failure(`These tokens are missing from the cluster:\n${list.join("")}${advice}`);
 }
 
-async function createIfMissing(
+/** Does the same for a command that adds agents. Only their tokens must exist in the end. */
+export async function finishNewAgents(
+  context: CommandContext,
+  root: string,
+  names: readonly string[],
+): Promise<void> {
+  await syncTokens(context, await readDirectory(context.platform.disk, root), { names });
+}
+
+/** Returns a name that no other token has. Datacenters can have nodes with the same name. */
+const nameOf = ({ name, holder, token, directories }: WantedToken): string =>
+  name ?? (token.Description?.startsWith("Agent ") ? directories[0]?.name : undefined) ?? holder;
+
+const hasName = (token: WantedToken, name: string): boolean =>
+  [nameOf(token), token.holder].some((own) => own.toLowerCase() === name.toLowerCase());
+
+async function listWantedTokens(
+  disk: Disk,
+  { directories, people }: ClusterDirectory,
+  record: TokenRecord,
+): Promise<readonly WantedToken[]> {
+  const bySecret = new Map<string, WantedToken>();
+  const add = (one: AgentToken, holder: AgentDirectory | Person, isOld: boolean): void => {
+    const { SecretID } = one.token;
+    const known = bySecret.get(SecretID) ?? { ...one, directories: [], isOld };
+    known.directories.push(holder);
+    known.isOld ||= isOld;
+    if (SecretID !== "") bySecret.set(SecretID, known);
+  };
+  for (const directory of directories) {
+    // Without a complete record, the tokens of each finished directory may have existed. The
+    // directory of a client is finished only once its token exists.
+    const isOld = !directory.awaitsTokens && (!record.isComplete || directory.name.includes("/"));
+    for (const token of tokensOf(directory)) add(token, directory, isOld);
+  }
+  for (const person of people) add(await personTokenOf(disk, person), person, false);
+  return [...bySecret.values()];
+}
+
+/** Deletes the tokens of removed names. A restore brings back those that its backup has. */
+async function deleteRemovedTokens(
+  { stdout }: CommandContext,
+  acl: AclConnection,
+  { record }: ClusterDirectory,
+  wanted: readonly WantedToken[],
+): Promise<void> {
+  const inUse = new Set(wanted.map(({ token }) => token.SecretID));
+  for (const { name, tokens } of record.removed) {
+    for (const secret of tokens.filter((one) => one !== "" && !inUse.has(one))) {
+      await acl.retry(`deleting the token for ${name}`, async () => {
+        const token = await acl.findToken(secret);
+        if (token === undefined) return;
+        await acl.deleteToken(token);
+        stdout(`Deleted the token for ${name}.\n`);
+      });
+    }
+  }
+}
+
+/** Creates the missing tokens that were not revoked, and returns the other missing ones. */
+async function createMissingTokens(
+  context: CommandContext,
+  acl: AclConnection,
+  options: TokenOptions & Readonly<{ wanted: readonly WantedToken[]; record: TokenRecord }>,
+): Promise<readonly WantedToken[]> {
+  const { wanted, record, recreate = [], isRestored = false } = options;
+  const policy = await acl.retry("creating the tokens", () => acl.findPolicy(DNS_POLICY.Name));
+  const createdAt = await acl.retry("creating the tokens", () => readCreationTimes(acl, wanted));
+  // Without any of the tokens, this can be an empty cluster that waits for a restore. Other
+  // datacenters would replicate its emptiness as soon as they had their tokens.
+  const isOwn = createdAt.size > 0;
+  const newest = isOwn ? readNewestTime(policy?.Description ?? "") : undefined;
+  const isAllowed = (one: WantedToken): boolean => {
+    const fact = record.factOf(one.token.SecretID) ?? (one.isOld ? "existed" : "new");
+    if (fact === "new" || recreate.some((name) => hasName(one, name))) return true;
+    if (!isOwn) return isRestored && fact !== "revoked";
+    return typeof fact === "number" && fact > (newest ?? Infinity);
+  };
+
+  const missing: WantedToken[] = [];
+  for (const one of wanted.filter(({ token }) => !createdAt.has(token.SecretID))) {
+    const { SecretID } = one.token;
+    const fact = record.factOf(SecretID);
+    const action = `creating the token for ${one.holder}`;
+    const token = isAllowed(one) && (await acl.retry(action, () => create(context, acl, one)));
+    // The clock of a new leader can be behind that of the previous one.
+    if (token) createdAt.set(SecretID, Math.max(creationTimeOf(token), (newest ?? 0) + 1));
+    else missing.push(one);
+
+    // The restore of an older backup must not undo a revocation that is known.
+    if (!token && typeof fact === "number" && newest !== undefined) {
+      await record.add([[SecretID, "revoked"]]);
+    } else if (token ? typeof fact !== "number" : fact === undefined && one.isOld) {
+      await record.add([[SecretID, "existed"]]);
+    }
+  }
+  await recordTimes(acl, record, createdAt);
+  return missing;
+}
+
+const creationTimeOf = ({ CreateTime }: Pick<Token, "CreateTime">): number =>
+  Math.floor(wallMsOf(CreateTime));
+
+/** Returns the times at which the existing ones of these tokens were created, by secret. */
+async function readCreationTimes(
+  acl: AclConnection,
+  wanted: readonly WantedToken[],
+): Promise<Map<string, number>> {
+  const listed = new Map((await acl.listTokens()).map((token) => [token.SecretID, token]));
+  const times = new Map<string, number>();
+  for (const { SecretID } of wanted.map(({ token }) => token)) {
+    // The list hides the secrets from a token that may only read.
+    const token = listed.get(SecretID) ?? (await acl.findToken(SecretID));
+    if (token !== undefined) times.set(SecretID, creationTimeOf(token));
+  }
+  return times;
+}
+
+/**
+ * Records the tokens that exist. The cluster's record comes first, because a token with a later
+ * time than the cluster's would return after its revocation.
+ */
+async function recordTimes(
+  acl: AclConnection,
+  record: TokenRecord,
+  createdAt: ReadonlyMap<string, number>,
+): Promise<void> {
+  const firstTimes = [...createdAt].map(([secret, wallMs]) => {
+    const fact = record.factOf(secret);
+    return [secret, typeof fact === "number" ? fact : wallMs] as const;
+  });
+  const newest = firstTimes.reduce((latest, [, wallMs]) => Math.max(latest, wallMs), 0);
+  const isNoted = await acl.retry("recording the tokens", async () => {
+    const policy = newest === 0 ? undefined : await acl.findPolicy(DNS_POLICY.Name);
+    if (policy === undefined) return false;
+    if (newest <= (readNewestTime(policy.Description) ?? 0)) return true;
+    await acl.updatePolicy({ ...policy, Description: withNewestTime(policy.Description, newest) });
+    return true;
+  });
+  await record.add(firstTimes.map(([secret, wallMs]) => [secret, isNoted ? wallMs : "existed"]));
+}
+
+/** Creates a token unless it exists. Returns undefined if one of its policies is missing. */
+async function create(
   { stdout, stderr }: CommandContext,
   acl: AclConnection,
-  { holder, token, policy }: AgentToken,
-): Promise<void> {
-  if ((await acl.findToken(token.SecretID)) !== undefined) return;
+  { holder, token, policy, policyNames = [] }: AgentToken,
+): Promise<Token | undefined> {
+  const existing = await acl.findToken(token.SecretID);
+  if (existing !== undefined) return existing;
+
   const stored = policy && (await acl.findOrCreatePolicy(policy));
-  const links = stored && { Policies: [{ ID: stored.ID, Name: stored.Name }] };
-  await acl.createToken({ ...token, ...links });
+  const policies = stored === undefined ? [] : [stored];
+  for (const name of policyNames) {
+    const found = await acl.findPolicy(name);
+    if (found === undefined) {
+      stderr(`The token for ${holder} needs the ${name} policy, which doesn't exist.\n`);
+      return undefined;
+    }
+    policies.push(found);
+  }
+
+  const Policies = policies.map(({ ID, Name }) => ({ ID, Name }));
+  const created = await acl.createToken({ ...token, ...(Policies.length > 0 && { Policies }) });
   stdout(`Created the token for ${holder}.\n`);
   if (stored !== undefined && stored.Rules !== policy?.Rules) {
     stderr(
       `Warning: the token for ${holder} uses the existing ${stored.Name} policy, which has nonstandard rules. Review them with rollcall acl policy read -name=${stored.Name}.\n`,
     );
   }
-}
-
-/**
- * Finishes a command that adds agents: creates their tokens, or only checks them if an earlier run
- * has created them. A token that is missing after such a run may have been revoked, so repeating
- * the command must not bring it back.
- *
- * @param names of the agents' directories within `root`
- * @throws {Failure} unless all their tokens exist in the end
- */
-export async function finishNewAgents(
-  context: CommandContext,
-  root: string,
-  names: readonly string[],
-): Promise<void> {
-  const all = await readAgentDirectories(context.platform.disk, root);
-  const added = all.filter(({ name }) => names.includes(name));
-  using acl = await AclConnection.open(context, { root, primary: primaryDatacenterOf(all) });
-
-  // The tokens that these agents share with older ones are not new either.
-  const older = all.filter(({ name }) => !names.includes(name));
-  const shared = new Set(older.flatMap(tokensOf).map(({ token }) => token.SecretID));
-  for (const directory of added) {
-    for (const wanted of tokensOf(directory)) {
-      const isNew = directory.awaitsTokens && !shared.has(wanted.token.SecretID);
-      await acl.retry(`creating the token for ${wanted.holder}`, () =>
-        isNew ? createIfMissing(context, acl, wanted) : requireToken(acl, wanted, directory),
-      );
-      await addToRecord(context.platform.disk, root, hashOf(wanted));
-    }
-    await context.platform.disk.remove(`${directory.path}/${AWAITS_TOKENS}`);
-  }
-}
-
-async function requireToken(
-  acl: AclConnection,
-  { holder, token }: AgentToken,
-  { path }: AgentDirectory,
-): Promise<void> {
-  if ((await acl.findToken(token.SecretID)) !== undefined) return;
-  throw new Failure(
-    `${path} contains a token for ${holder} that doesn't exist in the cluster. For a new cluster, run rollcall secure create-tokens; after a restore, add -recreate. If you revoked the token, delete ${path} and run this command again.`,
-  );
+  return created;
 }

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { runScripted } from "../testkit.ts";
 import { SecureMachines, SETTLE_MS } from "./cluster.testkit.ts";
+import { updateRecord } from "./directory/index.ts";
 import { initCluster, interruptWrite, NO_WAIT } from "./testkit.ts";
 
 const SERVER = "10.0.0.1";
@@ -25,8 +26,10 @@ describe("secure create-tokens", { tags: "ci" }, () => {
 
     expect(await operator.platform.clock.until(creating)).toEqual({
       exitCode: 0,
-      stdout: `Created the token for DNS.\nCreated the token for server-1.\n${COMPLETE}`,
-      stderr: expect.stringMatching(/^Waiting for the cluster: .*refused\n$/),
+      stdout: expect.stringContaining(
+        `the token for DNS.\nCreated the token for server-1.\n${COMPLETE}`,
+      ),
+      stderr: expect.stringMatching(/^Waiting for the servers: .*refused\n$/),
     });
     expect((await machines.send(SERVER, "", "catalog/services")).body).toContain("consul");
     expect(await operator.secure("create-tokens")).toEqual({
@@ -41,21 +44,24 @@ describe("secure create-tokens", { tags: "ci" }, () => {
     const startMs = platform.clock.now();
     const { exitCode, stderr } = await secure("create-tokens", "-timeout=30s");
     expect([exitCode, platform.clock.now() - startMs]).toEqual([1, 30_000]);
-    expect(stderr).toContain("Error creating the token for DNS: ");
+    expect(stderr).toContain("Error creating the cluster: ");
   });
 
   test("fails at once with a token that may not create tokens", async () => {
     await using cluster = await startServer();
     await cluster.secure("add-client", "-token=anonymous", "app-1");
     const { exitCode, stderr } = await cluster.secure("create-tokens", "-token=anonymous");
-    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/^Error .* app-1: .*denied/)]);
+    expect([exitCode, stderr]).toEqual([
+      1,
+      expect.stringMatching(/^Error creating the tokens: .*denied/),
+    ]);
     expect((await cluster.secure("export", "nodes/app-1")).stderr).toContain("may not exist yet");
 
     expect((await cluster.secure("add-client", "app-1")).stdout).toContain("Created the token");
     expect((await cluster.secure("export", "nodes/app-1")).stderr).toBe("");
   });
 
-  test("creates the revoked token of a client again only with -recreate", async () => {
+  test("creates the revoked token of a client again only by its name", async () => {
     await using cluster = await startServer();
     const { secure, read, machines } = cluster;
     await secure("add-client", "app.example");
@@ -66,10 +72,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
     expect(await machines.command(SERVER, root, ...revoke)).toMatchObject({ exitCode: 0 });
 
     const { exitCode, stderr } = await secure("add-client", "app.example");
-    expect([exitCode, stderr]).toEqual([
-      1,
-      expect.stringContaining("doesn't exist in the cluster"),
-    ]);
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining("missing from the cluster")]);
     // Directories of 1.2.0 have no record.
     await cluster.platform.disk.remove("secure/operator/created-tokens");
     expect(await secure("create-tokens")).toEqual({
@@ -77,7 +80,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
       stdout: "",
       stderr: expect.stringContaining("app.example (secure/nodes/app.example)"),
     });
-    expect((await secure("create-tokens", "-recreate")).stdout).toContain(
+    expect((await secure("create-tokens", "-recreate", "app.example")).stdout).toContain(
       "Created the token for app.example.",
     );
     expect(await machines.command(SERVER, root, ...revoke)).toMatchObject({ exitCode: 0 });
@@ -125,7 +128,8 @@ describe("secure create-tokens", { tags: "ci" }, () => {
       expect(await machines.accepts(SERVER, secret)).toBe(false);
 
       // After one complete run, an unknown secret is a new one.
-      expect((await secure("create-tokens", "-recreate")).exitCode).toBe(0);
+      await secure("create-tokens", "-recreate", slot === "agent" ? "server-1" : "DNS");
+      expect(await machines.accepts(SERVER, secret)).toBe(true);
       const next = "11111111-1111-4111-8111-111111111111";
       await write("secure/server-1/agent.hcl", config.replace(secret, next));
       await secure("create-tokens");
@@ -136,7 +140,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
   test("records the tokens that it finds in a directory of 1.2.0", async () => {
     await using cluster = await startServer();
     const path = "secure/operator/created-tokens";
-    const readLines = async () => (await cluster.read(path)).split("\n").toSorted();
+    const readLines = async () => new Set((await cluster.read(path)).match(/^#.*|^\w+/gm));
     const recorded = await readLines();
     await cluster.platform.disk.remove(path);
     expect((await cluster.secure("create-tokens")).stdout).toBe(COMPLETE);
@@ -155,16 +159,15 @@ describe("secure create-tokens", { tags: "ci" }, () => {
 });
 
 test("sends the token of the directory to no agent that the environment names", async () => {
-  const files = await (await initCluster(SERVER)).readAll();
+  const { platform, readAll } = await initCluster(SERVER);
+  await updateRecord(platform, "secure", () => ({ created: ["dc1"] }));
+  const files = await readAll();
   const { headers } = await runScripted({
     args: ["secure", "create-tokens", "-timeout=0s"],
     files,
     responses: [{ status: 403, body: "ACL not found" }],
   });
-  expect(headers.map((header) => header["x-consul-token"])).toEqual([
-    expect.any(String),
-    undefined,
-  ]);
+  expect(headers.map((header) => header["x-consul-token"])).toEqual([undefined]);
 });
 
 test("sends the token of the directory to no -http-addr without TLS", { tags: "ci" }, async () => {

@@ -1,53 +1,53 @@
-/** `rollcall secure create-tokens`: makes the tokens of a cluster match the files of its agents. */
-import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+/** `rollcall secure create-tokens`: creates a cluster, and makes its tokens match its directory. */
+import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { AclConnection, connectionFlags } from "./acl-connection.ts";
-import { primaryDatacenterOf, readAgentDirectories } from "./agent-directories.ts";
-import { createMissingTokens, tokensOf } from "./agent-tokens.ts";
-import { findClusterDirectory } from "./cluster-directory.ts";
-import { deleteReplacedTokens } from "./management-token.ts";
+import { connectionFlags } from "./acl-connection.ts";
+import { tokensOf } from "./agent-tokens.ts";
+import { createDatacenters } from "./create-cluster.ts";
+import { findClusterDirectory, readDirectory } from "./directory/index.ts";
 
 export const secureCreateTokens: Command = {
   name: "secure create-tokens",
   usage: `
-Usage: rollcall secure create-tokens [options]
+Usage: rollcall secure create-tokens [options] [NAME...]
 
-  Creates the tokens referenced by the agents' files in the directory created by
-  "rollcall secure init". Run it after you first start the servers and after any
-  restore. It waits for a leader, is safe to rerun, and succeeds only if all
-  tokens exist. It also deletes any old management tokens that a restore brought
-  back.
+  Creates the cluster and the tokens in the directory created by "rollcall
+  secure init". Run it after you first start a datacenter's servers, and after
+  any restore. It's safe to rerun, and never creates a cluster a second time.
 
-  If a token used to exist and is now missing, it may have been revoked on
-  purpose. The command lists these tokens and fails unless you pass -recreate.
+  The command deletes the tokens of removed names and old management tokens, and
+  creates the tokens that are new or newer than a restored backup. Any other
+  missing token may have been revoked, so the command lists it and fails. To
+  make such a token valid again, pass -recreate and its NAME.
 
   Unless CONSUL_HTTP_ADDR is set, the command connects using the settings in
   operator/environment.sh.
 
-      $ rollcall secure create-tokens`,
+      $ rollcall secure create-tokens
+      $ rollcall secure create-tokens -recreate app-1`,
   flags: [
     ...connectionFlags,
     flag(
       "bool",
       "recreate",
-      "Recreate tokens that used to exist, including revoked ones. Use this after a restore.",
+      "Recreate the named tokens even if they were revoked. Also creates the tokens after you restore another cluster's backup.",
     ),
   ],
   async run(context) {
-    checkArgumentCount(context.args, 0);
-    const root = await findClusterDirectory(context);
-    const directories = await readAgentDirectories(context.platform.disk, root);
-    if (directories.flatMap(tokensOf).length === 0) {
+    const isRestored = context.flags.bool("recreate");
+    checkFlagOrder(context.args);
+    if (!isRestored) checkArgumentCount(context.args, 0);
+    const directory = await readDirectory(
+      context.platform.disk,
+      await findClusterDirectory(context),
+    );
+    if (directory.directories.flatMap(tokensOf).length === 0) {
       throw new Failure(
-        `The files in ${root} contain no tokens. Set -directory to the directory created by rollcall secure init.`,
+        `The files in ${directory.root} contain no tokens. Set -directory to the directory created by rollcall secure init.`,
       );
     }
 
-    const primary = primaryDatacenterOf(directories);
-    using acl = await AclConnection.open(context, { root, primary });
-    await deleteReplacedTokens(context, acl, root);
-    const recreates = context.flags.bool("recreate");
-    await createMissingTokens(context, acl, { root, directories, recreates });
+    await createDatacenters(context, directory, { isRestored, recreate: context.args });
     context.stdout("All agent tokens exist.\n");
     return 0;
   },

@@ -798,6 +798,15 @@ export interface Endpoints {
     readonly body: undefined;
     readonly answer: readonly KvReplicationState[] | null;
   };
+  /** Resume replication from a datacenter that was rebuilt without its data. */
+  "PUT /v1/operator/replication/accept": {
+    readonly query: DcQuery & {
+      /** The name of the source datacenter. */
+      readonly from?: string;
+    };
+    readonly body: undefined;
+    readonly answer: unknown;
+  };
   /** Compare all servers' data and repair any that differ from the majority. */
   "PUT /v1/operator/verify": {
     readonly query: DcQuery;

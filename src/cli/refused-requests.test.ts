@@ -47,6 +47,7 @@ test.each([
   "maint",
   "members",
   "monitor",
+  "operator accept-source a",
   "operator autopilot state",
   "operator raft list-peers",
   "query create a",

@@ -381,6 +381,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Sends a test message to each receiver",
     load: async () => (await import("./notify/send-test.ts")).notifyTest,
   },
+  "operator accept-source": {
+    synopsis: "Resumes replication from a rebuilt datacenter",
+    load: async () => (await import("./operator/accept-source.ts")).operatorAcceptSource,
+  },
   "operator autopilot get-config": {
     synopsis: "Prints the Autopilot configuration",
     load: async () => (await import("./operator/autopilot.ts")).operatorAutopilotGetConfig,

@@ -8,6 +8,10 @@ export const SYSTEM_METADATA = {
   gatewayVirtualIps: "virtual-ips-term-gateway",
   /** A secret that the servers of this datacenter accept as a management token. */
   managementToken: "server-management-token",
+  /** The ID of the cluster in which this state began. Only Rollcall reads it. */
+  firstClusterId: "first-cluster-id",
+  /** The start of the keys that have the `SourceIdentity` of each source of a replication. */
+  sourcePrefix: "replication-source-",
   /** The start of the keys that record purges of past values. Only Rollcall reads them. */
   purgePrefix: "history-purge-",
   /** The name of the backup from which the cluster was created. Only Rollcall reads it. */

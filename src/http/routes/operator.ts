@@ -312,6 +312,13 @@ async function getAutopilotState(request: HttpRequest): Promise<HttpResponse> {
   return respond(body);
 }
 
+async function acceptSource(request: HttpRequest): Promise<HttpResponse> {
+  const From = request.query.get("from") ?? "";
+  if (From === "") throw badRequest("Missing the source datacenter: set ?from");
+  await request.context.delegate.call("Operator.AcceptSource", { ...writeOptions(request), From });
+  return EMPTY_RESPONSE;
+}
+
 async function getReplicationStatus(request: HttpRequest): Promise<HttpResponse> {
   const args = writeOptions(request);
   try {
@@ -477,6 +484,19 @@ export const operatorRoutes = [
         404: { description: "The request reached a Consul server" },
       },
       handle: getReplicationStatus,
+    },
+  }),
+  defineRoute("/v1/operator/replication/accept", TAG, {
+    scope: "cluster",
+    audit: ({ query }) => [{ kind: "replication", name: query.get("from") }],
+    PUT: {
+      summary: "Resume replication from a datacenter that was rebuilt without its data",
+      description:
+        "Requires `operator:write`. The source's data then replaces this datacenter's copies.",
+      permission: "by-server",
+      query: { ...DC_PARAMETERS, from: { type: "text", description: "The name of the source datacenter." } },
+      responses: EMPTY_SUCCESS,
+      handle: acceptSource,
     },
   }),
   defineRoute("/v1/operator/verify", TAG, {

@@ -8,6 +8,7 @@ import { refused } from "../../errors/index.ts";
 import { MEMBER_STATUSES } from "../../gossip/serf/wire/index.ts";
 import { MILLISECOND, timeAt, wallMsOf } from "../../encoding/go/index.ts";
 import {
+  AcceptSourceRequest,
   AutopilotConfig,
   AutopilotRequest,
   BackupStatus,
@@ -284,6 +285,14 @@ export const OPERATOR = {
     isRollcallOnly: true,
     args: DATACENTER_ARGS,
     reply: listReply(KvReplicationState),
+  }),
+  /** Lets the replication follow another cluster. Consul does not have this method. */
+  "Operator.AcceptSource": method<AcceptSourceRequest, void>({
+    ...ABOUT_CLUSTER,
+    routing: "leader",
+    isRollcallOnly: true,
+    args: requestArgs(AcceptSourceRequest),
+    reply: NO_REPLY,
   }),
   /** Returns the status of the scheduled backups. Consul does not have this method. */
   "Operator.Backups": method<DatacenterArgs, BackupStatus>({

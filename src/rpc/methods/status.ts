@@ -6,6 +6,7 @@ import {
   msgpackCodec,
   RecordHash,
   ReplicaRequest,
+  SourceIdentity,
   struct,
   TableHashes,
   text,
@@ -48,6 +49,15 @@ export const STATUS = {
     routing: "any-server",
     args: DATACENTER_ARGS,
     reply: listReply(text()),
+  }),
+  /** Identifies the datacenter's data for those that copy it. Consul does not have this method. */
+  "Status.Identity": method<DatacenterArgs, SourceIdentity>({
+    ...ABOUT_CLUSTER,
+    routing: "leader",
+    isIdempotent: true,
+    isRollcallOnly: true,
+    args: DATACENTER_ARGS,
+    reply: unconvertedReply(msgpackCodec(SourceIdentity)),
   }),
   "Status.Ping": serverMethod<NoArgs, void>({
     ...ABOUT_CLUSTER,

@@ -160,6 +160,7 @@ const EXECUTION = { Limit: 0, Connect: false };
 const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Status.Leader": {},
   "Status.Peers": {},
+  "Status.Identity": {},
   "AgentTask.Request": { Node: "n1", Action: "end-maintenance", ServiceID: "web", Reason: "" },
   "AgentTask.Next": { Node: "n1", DoneID: "", Error: "" },
   "Catalog.Register": registration("n2"),
@@ -235,6 +236,7 @@ const CALLS: { readonly [M in MethodName]: Args<M> } = {
   "Operator.Servers": {},
   "Operator.Usage": {},
   "Operator.Replications": {},
+  "Operator.AcceptSource": { From: "dc2" },
   "Operator.Backups": {},
   "Operator.Storage": {},
   "Operator.Reports": { Forwarded: false },
@@ -387,6 +389,7 @@ test("methods that need no permission", () => {
   expect(rules).toEqual([
     "Status.Leader",
     "Status.Peers",
+    "Status.Identity",
     "Catalog.ListDatacenters",
     "Internal.HandOverUsage",
     "ACL.BootstrapTokens",
@@ -579,6 +582,7 @@ test("a recording contains the smallest policy for each method", { tags: "ci" },
     Operator.Servers: operator = "read"
     Operator.Usage: operator = "read"
     Operator.Replications: operator = "read"
+    Operator.AcceptSource: operator = "write"
     Operator.Backups: operator = "read"
     Operator.Storage: operator = "read"
     Operator.Reports: operator = "read"; node_prefix "" read; service_prefix "" read

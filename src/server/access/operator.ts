@@ -10,6 +10,7 @@ export const operatorAccess: AccessRules<"Operator"> = {
   "Operator.Servers": READ,
   "Operator.Usage": READ,
   "Operator.Replications": READ,
+  "Operator.AcceptSource": WRITE,
   "Operator.Backups": READ,
   "Operator.Storage": READ,
   "Operator.Reports": READ,
@@ -31,6 +32,7 @@ export const operatorAccess: AccessRules<"Operator"> = {
 export const statusAccess: AccessRules<"Status"> = {
   "Status.Leader": "public",
   "Status.Peers": "public",
+  "Status.Identity": "public",
 };
 
 export const connectCaAccess: AccessRules<"ConnectCA"> = {

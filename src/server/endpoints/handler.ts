@@ -26,6 +26,7 @@ import type {
   Peering,
   ReceivedConfig,
   ServerState,
+  SourceIdentity,
   TxnOp,
 } from "../../model/index.ts";
 import type { OrderedFailover, Platform } from "../../platform/index.ts";
@@ -156,6 +157,8 @@ export interface Replication {
   readonly readOnlyPrefixes: readonly KvReplication[];
   /** Returns the state of each replicated prefix; empty unless this server leads. */
   readonly states: () => readonly KvReplicationState[];
+  /** Returns the identity of this datacenter as a source. Only the leader can call it. */
+  readonly identity: () => Promise<SourceIdentity>;
 }
 /** The reports that operators request about this server, or about all servers. */
 export interface Reports {

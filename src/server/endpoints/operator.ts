@@ -4,13 +4,15 @@
  */
 import type { Authorizer } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
+import { goQuote } from "../../encoding/go/index.ts";
 import {
   DEFAULT_AUTOPILOT,
+  SYSTEM_METADATA,
   usageOf,
   validateCoordinate,
   type ServerReport,
 } from "../../model/index.ts";
-import { indexRow, type IndexView } from "../state/index.ts";
+import { deleteSystemMetadataCommand, indexRow, type IndexView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 
@@ -29,6 +31,7 @@ function readableReport(report: ServerReport, authorizer: Authorizer): ServerRep
 export const statusHandlers: Handlers<"Status"> = {
   "Status.Leader": ({ leadership }) => leadership.leader(),
   "Status.Peers": ({ leadership }) => leadership.peers(),
+  "Status.Identity": ({ replication }) => replication.identity(),
 };
 
 export const operatorHandlers: Handlers<"Operator"> = {
@@ -43,6 +46,14 @@ export const operatorHandlers: Handlers<"Operator"> = {
     index: (indexes) => indexes.index(indexRow.nodes, indexRow.services),
   })),
   "Operator.Replications": (context) => context.replication.states(),
+  /** Deletes the stored identity, so that the next reply of the source sets it again. */
+  "Operator.AcceptSource": async ({ store, apply, datacenter }, { From }) => {
+    const key = SYSTEM_METADATA.sourcePrefix + From.toLowerCase();
+    if (store.view().systemMetadata(key) === undefined) {
+      throw refused(`${datacenter} has no copy of data from ${goQuote(From)}`);
+    }
+    valueOf(await apply(deleteSystemMetadataCommand(key)));
+  },
   "Operator.Backups": (context) => context.reports.backups(),
   "Operator.Storage": (context) => context.reports.storage(),
   "Operator.Verify": (context, { Token = "" }) => context.reports.verifyReplicas(Token),

@@ -168,7 +168,11 @@ export function endpointsUnderTest(
       report: async () => zeroValue(PurgeStatus),
       reportOwn: async () => zeroValue(ServerPurge),
     },
-    replication: { readOnlyPrefixes: [], states: () => [] },
+    replication: {
+      readOnlyPrefixes: [],
+      states: () => [],
+      identity: () => Promise.resolve({ ClusterID: "", TrustDomain: "" }),
+    },
     reports: {
       backups: async () => NO_BACKUPS,
       serverHealth: async () => [],

@@ -38,6 +38,7 @@ import {
   type BatchLimits,
   type SourceWatch,
 } from "./replication-rounds.ts";
+import { OtherSourceError } from "./replication-source.ts";
 
 /** The limits of one batch of writes. They are those of a client's transaction and of a value. */
 const BATCH_LIMITS: BatchLimits<TxnOp> = {
@@ -205,6 +206,8 @@ export class KvReplicator implements Disposable {
       // A failed call means that the source has not answered every call. The exception is the error
       // of a source without ACLs, which refuses only `ACL.Authorize`.
       this.#isFollowing &&= hasNoAcls(error);
+      // The indexes of another cluster say nothing about the copy.
+      if (error instanceof OtherSourceError) this.#index = 0;
       throw error;
     }
   }

@@ -13,6 +13,7 @@ import { MemberReconciler } from "./member-reconciler.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 import type { SourceWatch } from "./replication-rounds.ts";
+import { sourceDelegate } from "./replication-source.ts";
 import { TokenMaintenance } from "./token-maintenance.ts";
 import { maintainVirtualIps } from "./virtual-ips.ts";
 
@@ -47,6 +48,7 @@ const watchOf = ({ onServerAlive }: TermContext, source: string): SourceWatch =>
 const replicationFrom = (term: TermContext, source: string) => ({
   ...term,
   ...watchOf(term, source),
+  delegate: sourceDelegate(term, source),
   logger: term.logger.named("replication"),
   token: (): string => term.tokens().replication,
 });

@@ -6,6 +6,7 @@ import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import type { CertificateAuthority, CertificateAuthorityOptions } from "../ca/index.ts";
 import { valueOf } from "../endpoints/index.ts";
 import type { MaintainedCa } from "../leader/leader-context.ts";
+import { sourceDelegate } from "../leader/replication-source.ts";
 import type { Store } from "../state/index.ts";
 import type { RaftParts, Writes } from "./create-raft.ts";
 import type { ServerSetup } from "../server-setup.ts";
@@ -52,7 +53,10 @@ export function createCaContext(
   const logger = setup.logger.named("connect");
   let loaded: Promise<CertificateAuthority> | undefined;
   const isSecondary = config.datacenter !== config.primaryDatacenter;
-  const primary = isSecondary ? primaryAuthority(setup, delegate) : undefined;
+  const source = { store, delegate, apply: writes.applyOrThrow };
+  const primary = isSecondary
+    ? primaryAuthority(setup, sourceDelegate(source, config.primaryDatacenter))
+    : undefined;
   const authority = (): Promise<CertificateAuthority> =>
     (loaded ??= onThreads(platform.clock, import("../ca/index.ts")).then(
       (module) =>

@@ -17,6 +17,7 @@ import {
 } from "../endpoints/index.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
 import { CoordinateBatches } from "../leader/coordinate-batches.ts";
+import { ownIdentity } from "../leader/replication-source.ts";
 import type { ServerNotifications } from "../reports/notifications.ts";
 import { reportServers } from "../reports/report-servers.ts";
 import type { ServerUsage } from "../usage/index.ts";
@@ -104,6 +105,11 @@ export function createEndpointContext(
     replication: {
       readOnlyPrefixes: config.replicate.filter(({ writable }) => !writable),
       states: () => leader.routines.replications,
+      identity: () =>
+        ownIdentity(
+          { store: state.store, apply: writes.applyOrThrow },
+          setup.lookup.byId(setup.nodeId)?.tags.ClusterID ?? setup.nodeId,
+        ),
     },
     reports: createReports(setup, options),
 

@@ -40,6 +40,7 @@ export const EXTRA_REQUESTS: ReadonlyArray<
   ["DELETE", "/v1/config/service-intentions/fx-restored"],
   ["GET", "/v1/internal/federation-states"],
   ["GET", "/v1/operator/replication"],
+  ["PUT", "/v1/operator/replication/accept"],
   ["GET", "/v1/operator/backup"],
   ["GET", "/v1/operator/storage"],
   ["GET", "/v1/operator/reports"],

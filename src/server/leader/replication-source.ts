@@ -1,0 +1,99 @@
+/**
+ * Ties what this datacenter copies to the cluster from which it came. A source that has lost its
+ * data is another cluster under the same name, and following it would destroy the last copy.
+ *
+ * The source names its identity, and this datacenter stores the first one in its system metadata.
+ * Each reply of the source is used only if the source still has that identity afterward.
+ */
+import { messageOf, reasonOf, RollcallError } from "../../errors/index.ts";
+import { SYSTEM_METADATA, type Command, type SourceIdentity } from "../../model/index.ts";
+import { DEFAULT_QUERY, isUnknownMethod, type Delegate } from "../../rpc/index.ts";
+import { systemMetadataCommand, type Store } from "../state/index.ts";
+
+interface Writer {
+  readonly store: Store;
+  readonly apply: (command: Command) => Promise<void>;
+}
+type CallOptions = Parameters<Delegate["call"]>[2];
+
+/** The refusal to use a reply of another cluster. */
+export class OtherSourceError extends RollcallError {
+  constructor(source: string) {
+    super(
+      "request/refused",
+      `${source} is not the cluster that the copy came from, so the copy is kept. Restore ${source} from a backup, or run "rollcall operator accept-source ${source}" here to replace the copy`,
+    );
+  }
+}
+
+/**
+ * Returns this datacenter's identity as a source. The first call stores the cluster ID in the
+ * state, so that backups have it.
+ */
+export async function ownIdentity(
+  { store, apply }: Writer,
+  clusterId: string,
+): Promise<SourceIdentity> {
+  const stored = store.view().systemMetadata(SYSTEM_METADATA.firstClusterId);
+  if (stored === undefined) {
+    await apply(systemMetadataCommand(SYSTEM_METADATA.firstClusterId, clusterId));
+  }
+  return { ClusterID: stored ?? clusterId, TrustDomain: store.view().ca.publicRoots().TrustDomain };
+}
+
+/**
+ * Returns a delegate for the calls to a source datacenter. Only the leader can use it.
+ *
+ * Its calls throw `OtherSourceError` if another cluster has responded.
+ */
+export function sourceDelegate(
+  { store, apply, delegate }: Writer & { readonly delegate: Delegate },
+  source: string,
+): Delegate {
+  const key = SYSTEM_METADATA.sourcePrefix + source;
+  return {
+    async call(method, args, options) {
+      const reply = await delegate.call(method, args, options);
+      const identity = await readIdentity(delegate, source, options);
+      const stored = store.view().systemMetadata(key);
+      const known = stored === undefined ? identity : (JSON.parse(stored) as SourceIdentity);
+      if (!isSameSource(known, identity)) throw new OtherSourceError(source);
+
+      const { ClusterID, TrustDomain } = identity;
+      const next = JSON.stringify({ ClusterID: ClusterID || known.ClusterID, TrustDomain });
+      if (next !== stored) await apply(systemMetadataCommand(key, next));
+      return reply;
+    },
+  };
+}
+
+/** Compares the cluster IDs, or else the trust domains, which are all that older servers report. */
+function isSameSource(known: SourceIdentity, current: SourceIdentity): boolean {
+  if (known.ClusterID !== "" && current.ClusterID !== "") {
+    return known.ClusterID === current.ClusterID;
+  }
+  return known.TrustDomain === "" || known.TrustDomain === current.TrustDomain;
+}
+
+async function readIdentity(
+  delegate: Delegate,
+  Datacenter: string,
+  options: CallOptions,
+): Promise<SourceIdentity> {
+  try {
+    return await delegate.call("Status.Identity", { Datacenter }, options);
+  } catch (error) {
+    if (!isUnknownMethod(error)) throw error;
+  }
+  try {
+    const query = { ...DEFAULT_QUERY, Datacenter };
+    const { value } = await delegate.call("ConnectCA.Roots", query, options);
+    return { ClusterID: "", TrustDomain: value.TrustDomain };
+  } catch (error) {
+    if (!lacksAuthority(error)) throw error;
+    return { ClusterID: "", TrustDomain: "" };
+  }
+}
+
+const lacksAuthority = (error: unknown): boolean =>
+  reasonOf(error) === "mesh-disabled" || messageOf(error).includes("CA has not finished");

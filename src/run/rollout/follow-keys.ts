@@ -164,11 +164,14 @@ function keysOf(folders: readonly Listing[], app: App): Keys | string {
   );
   const listIndex = Math.max(...folders.map(({ index }) => index));
   const earlier = entries.filter(({ ModifyIndex }) => ModifyIndex < listIndex);
+  const creations = all.map(({ entry }) => ({ Key: entry.Key, ModifyIndex: entry.CreateIndex }));
   const marks = {
     revision: revisionOf(folders),
     attempt: revisionOfKeys([...entries, ...retries]),
     listIndex,
     priorIndex: earlier.reduce((max, { ModifyIndex }) => Math.max(max, ModifyIndex), 0),
+    keySet: revisionOfKeys(creations),
+    priorKeySet: revisionOfKeys(creations.filter(({ ModifyIndex }) => ModifyIndex < listIndex)),
   };
 
   const pairs = used.map(({ name, value }) => [name, value] as const);

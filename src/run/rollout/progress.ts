@@ -46,6 +46,9 @@ export type Keys = Readonly<{
   /** The index of the last change to any key, and of the last earlier write to a setting. */
   listIndex?: number;
   priorIndex?: number;
+  /** Hashes of the keys' names and creation indexes: of all, and without the last change's. */
+  keySet?: string;
+  priorKeySet?: string;
   /** It is undefined if the keys are no valid settings. */
   settings: Settings | undefined;
   /** Why the keys are invalid, or else which of them don't reach the app. */
@@ -74,7 +77,7 @@ export const isSame = (a: Settings | undefined, b: Settings | undefined): boolea
 /** Takes note of keys. Failures and pauses survive only writes that don't concern the app. */
 export function withKeys(progress: Progress, keys: Keys): Progress {
   const { target: old, trial, running, previous, good } = progress;
-  const { revision, attempt, listIndex, priorIndex = 0, settings, note } = keys;
+  const { revision, attempt, listIndex = 0, priorIndex = 0, settings, note } = keys;
   // A cluster that is rebuilt can give other values the same indexes, and so the same revision.
   const isUnchanged = old !== undefined && isSame(settings, old.settings);
   const isKnown =
@@ -83,7 +86,10 @@ export function withKeys(progress: Progress, keys: Keys): Progress {
   const attempts = isKnown ? old : { failureCount: 0, pauseMs: FIRST_PAUSE_MS, notBefore: 0 };
 
   // An undo of the last of several changes would lead to settings that were never healthy.
-  const isSingle = old?.result?.outcome === "applied" && priorIndex <= (old.listIndex ?? 0);
+  // A listing doesn't show when a key was deleted, so any deletion may be a change of its own.
+  const seenIndex = old?.listIndex ?? 0;
+  const isNext = priorIndex <= seenIndex && seenIndex < listIndex;
+  const isSingle = old?.result?.outcome === "applied" && isNext && keys.priorKeySet === old.keySet;
   const change = isSingle ? String(listIndex) : SEVERAL_CHANGES;
   let target: Target = { ...attempts, ...keys, change: isUnchanged ? old.change : change };
   if (settings === undefined) target = { ...target, result: { outcome: "rejected", reason: note } };

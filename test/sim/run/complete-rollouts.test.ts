@@ -70,6 +70,16 @@ describe("after a complete rollout", () => {
     );
   });
 
+  test("status names a change that has added a key", async () => {
+    await using cluster = await startOrders(1);
+    await cluster.set("extra", "x");
+    await cluster.clock.run(20_000);
+    const [added] = await readKeys(cluster);
+    cluster.wrappers[0]!.interpret = () => "sick";
+    await cluster.clock.run(10_000);
+    expect(await statusOf(cluster)).toContain(`rollcall undo ${added?.ModifyIndex} `);
+  });
+
   test.each<[string, Readonly<Record<string, string>>, number]>([
     ["two writes at once", { extra: "x" }, 0],
     ["a write during its trial", { extra: "x" }, 1500],
@@ -85,6 +95,33 @@ describe("after a complete rollout", () => {
     const status = await statusOf(cluster);
     expect(status).toContain("changed recently, possibly in several writes");
     expect(status).not.toContain("To revert");
+  });
+
+  test.each<[string, readonly string[]]>([
+    ["a write", ["DELETE extra", "PUT mode"]],
+    ["another deletion", ["DELETE extra", "DELETE other"]],
+    ["a write of the same key", ["DELETE mode", "PUT mode"]],
+    ["a write that is no setting", ["DELETE extra", "PUT .note"]],
+  ])("status offers no undo if the wrapper has missed a deletion before %s", async (_, steps) => {
+    await using cluster = await startOrders(1);
+    for (const name of ["extra", "other", "kept"]) await cluster.set(name, "x");
+    await cluster.clock.run(20_000);
+
+    // The wrapper pauses after it has read this write, and sees both steps together.
+    await cluster.set(".note", "first");
+    for (const step of steps) {
+      const [method = "", name = ""] = step.split(" ");
+      await (method === "PUT"
+        ? cluster.set(name, "v2")
+        : cluster.request(method, `kv/${PREFIX}${name}`));
+    }
+    await cluster.clock.run(20_000);
+    expect((await cluster.rollout()).state).toBe("applied");
+
+    cluster.wrappers[0]!.interpret = () => "sick";
+    await cluster.clock.run(10_000);
+    const [hint] = /changed recently, [^.]*/.exec(await statusOf(cluster)) ?? [];
+    expect(hint).toBe("changed recently, possibly in several writes");
   });
 
   test("restoring the servers from a backup stops no app", async () => {

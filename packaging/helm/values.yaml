@@ -20,6 +20,7 @@ servers:
     requests: { cpu: 250m, memory: 1Gi }
     limits: { memory: 1Gi }
   # Agent settings that override the chart's defaults. See docs/reference/configuration.md.
+  # To upload encrypted backups: `{ backup: { s3: "s3://bucket/folder", public_keys: [age1…] } }`.
   config: {}
   podAnnotations: {}
   nodeSelector: {}

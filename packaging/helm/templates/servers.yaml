@@ -1,3 +1,7 @@
+{{- $backup := .Values.servers.config.backup | default dict }}
+{{- if and $backup.s3 (not $backup.public_keys) (ne (toString $backup.encrypt) "false") }}
+{{- fail "servers.config.backup.s3 needs servers.config.backup.public_keys, because backups contain the management token. Create a key with age-keygen, and keep its secret outside this Kubernetes cluster. To upload unencrypted backups, set servers.config.backup.encrypt to false." }}
+{{- end }}
 {{- $server := dict "root" . "role" "server" "values" .Values.servers -}}
 apiVersion: apps/v1
 kind: StatefulSet

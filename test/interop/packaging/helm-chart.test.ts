@@ -56,6 +56,21 @@ describe("the rendered chart", { tags: ["helm"] }, () => {
     expect(ephemeral).not.toContain("own-data");
   });
 
+  test("uploads backups only with a key from outside the cluster, or unencrypted on request", async () => {
+    const renderWith = (setting: string) =>
+      render(`servers.config.backup.s3=s3://bucket,servers.config.backup.${setting}`);
+    for (const setting of ["retain=3", "encrypt=true", "secret_key=AGE-SECRET-KEY-1"]) {
+      await expect(renderWith(setting)).rejects.toThrow("needs servers.config.backup.public_keys");
+    }
+    for (const [setting, json] of [
+      ["public_keys={age1a}", '"public_keys":["age1a"]'],
+      ["encrypt=false", '"encrypt":false'],
+    ] as const) {
+      const servers = JSON.stringify((await renderWith(setting))("StatefulSet"));
+      expect(servers.replaceAll("\\", "")).toContain(`"backup":{${json},"s3":"s3://bucket"}`);
+    }
+  });
+
   test("has no Secret if one exists, and uses the given class of volumes", async () => {
     const find = await render("existingSecret=own,servers.storageClassName=fast");
     expect(find("Secret")).toEqual([]);

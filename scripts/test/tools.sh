@@ -5,7 +5,7 @@
 set -euo pipefail
 missing=()
 # PROGRAM, or PROGRAM:PACKAGE
-rows=(chromium curl dig:bind9-dnsutils ip:iproute2 iptables jq openssl perl pip:python3-pip ps:procps unshare:util-linux zsh)
+rows=(age chromium curl dig:bind9-dnsutils ip:iproute2 iptables jq openssl perl pip:python3-pip ps:procps unshare:util-linux zsh)
 [ "${1:-}" = --gate ] || rows+=(busybox strace systemd-notify:systemd)
 [ "${FULL_SIZE:-}" != 1 ] || rows+=(debootstrap gpg:gnupg gpgv qemu-system-x86_64:qemu-system-x86 rpmbuild:rpm wine)
 for row in "${rows[@]}"; do

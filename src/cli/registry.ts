@@ -525,6 +525,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Renews the certificates created by secure init",
     load: async () => (await import("./secure/renew.ts")).secureRenew,
   },
+  "secure rotate-backup-keys": {
+    synopsis: "Replaces the keys that encrypt the backups",
+    load: async () => (await import("./backup/rotate-backup-keys.ts")).secureRotateBackupKeys,
+  },
   "secure replace-management-token": {
     synopsis: "Rotates the management token and updates its files",
     load: async () =>

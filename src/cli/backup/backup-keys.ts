@@ -8,7 +8,13 @@
  * Both are identity files of `age`, with the current key first and all earlier ones after it.
  */
 import { dirname, join } from "node:path";
-import { agePublicKeyOf, createAgeSecretKey, type Platform } from "../../platform/index.ts";
+import {
+  agePublicKeyOf,
+  createAgeSecretKey,
+  NoAgeKeyError,
+  type Platform,
+} from "../../platform/index.ts";
+import { decryptBackup } from "../../server/backup/index.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 
@@ -70,11 +76,35 @@ export interface KeyPlaces {
 }
 
 /**
+ * Returns a function that yields the snapshot archive in a file of either format. That function
+ * throws a `Failure` with `name` and `advice` if no key opens the file.
+ */
+export function createDecrypter(
+  context: Pick<CommandContext, "platform">,
+  { name, advice, ...places }: KeyPlaces & Readonly<Record<"name" | "advice", string>>,
+): (stored: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array> {
+  // The keys are read only once, because their file can be a pipe.
+  let finding: ReturnType<typeof findBackupKeys> | undefined;
+  const findKeys = () => (finding ??= findBackupKeys(context, places));
+  return async function* (stored) {
+    try {
+      yield* decryptBackup(context.platform, stored, async () => (await findKeys()).keys);
+    } catch (error) {
+      if (!(error instanceof NoAgeKeyError)) throw error;
+      const { files } = await findKeys();
+      const problem =
+        files.length === 0 ? "no key was found" : `no key in ${files.join(" or ")} opens it`;
+      throw new Failure(`${name} is encrypted, and ${problem}. ${advice}`);
+    }
+  };
+}
+
+/**
  * Returns the secret keys that this user can read, and the files that have them.
  *
  * @throws {Failure} if `keyFile` is unreadable or has no valid key
  */
-export async function findBackupKeys(
+async function findBackupKeys(
   { platform }: Pick<CommandContext, "platform">,
   { keyFile = "", secureDir = "secure" }: KeyPlaces,
 ): Promise<Readonly<Record<"keys" | "files", readonly string[]>>> {

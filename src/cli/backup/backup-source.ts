@@ -1,9 +1,7 @@
 /** The common steps of the backup commands: find the storage, select a backup and read it. */
 import { parseBackupLocation } from "../../config/index.ts";
 import type { BackupStatus } from "../../model/index.ts";
-import { NoAgeKeyError } from "../../platform/index.ts";
 import {
-  decryptBackup,
   mostCompleteBackup,
   openBackupStorage,
   parseBackupName,
@@ -19,7 +17,7 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { findBackupKeys, type KeyPlaces } from "./backup-keys.ts";
+import { createDecrypter, type KeyPlaces } from "./backup-keys.ts";
 
 export const fromFlag = flag(
   "text",
@@ -155,23 +153,10 @@ export async function selectBackup(
   }
 
   const { text: name, datacenter, wallMs } = backup;
-  // The keys are read only once, because their file can be a pipe.
-  let finding: ReturnType<typeof findBackupKeys> | undefined;
-  const findKeys = () => (finding ??= findBackupKeys(context, choice));
-  const read = async function* (): AsyncGenerator<Uint8Array, void> {
-    const stored = prefixStreamErrors(`Error reading ${name}`, storage.read(backup));
-    try {
-      yield* decryptBackup(context.platform, stored, async () => (await findKeys()).keys);
-    } catch (error) {
-      if (!(error instanceof NoAgeKeyError)) throw error;
-      const { files } = await findKeys();
-      const problem =
-        files.length === 0 ? "no key was found" : `no key in ${files.join(" or ")} opens it`;
-      throw new Failure(
-        `${name} is encrypted, and ${problem}. Pass -key-file with the backup-key.txt from the operator or authority folder of your secure directory.`,
-      );
-    }
-  };
+  const advice =
+    "Pass -key-file with backup-key.txt from the operator or authority folder of your secure directory.";
+  const decrypt = createDecrypter(context, { ...choice, name, advice });
+  const read = () => decrypt(prefixStreamErrors(`Error reading ${name}`, storage.read(backup)));
   return { name, datacenter, wallMs, read, isDoubtful };
 }
 

@@ -18,6 +18,8 @@ import {
 
 // Commands load their code in real time, in which `clock.until` would let their timeouts pass.
 for (const name of ["status", "backup verify", "backup restore"]) await COMMANDS[name]?.load();
+const SNAPSHOT_COMMANDS = ["snapshot inspect", "snapshot decode", "snapshot restore"];
+for (const name of SNAPSHOT_COMMANDS) await COMMANDS[name]?.load();
 
 const KEY_FILES = await createBackupKeyFiles(simPlatform({ seed: 1 }));
 const textOf = (path: string): string => KEY_FILES.get(path) ?? "";
@@ -94,6 +96,38 @@ test("a restore finds the key by itself, and uses nothing of a truncated backup"
   await putFile(server, path, whole);
   expect(await runOn(server, "backup restore")).toContain("Restored dc1-");
   expect(await read()).toBe("old");
+});
+
+test("the snapshot commands read an encrypted backup, or say that they lack its key", async () => {
+  await using running = await startWithBackup();
+  const { server, path } = running;
+  const read = async () => (await server.call("GET /v1/kv/a?raw")).body;
+  const whole = Buffer.from(server.disk.peek(path));
+  for (const command of SNAPSHOT_COMMANDS) {
+    expect(await runOn(server, `${command} ${path}`)).toContain("is encrypted, and no key was");
+  }
+  const { body } = await server.call("PUT /v1/snapshot", whole.toString("latin1"));
+  expect(body).toContain("it is an encrypted backup");
+
+  server.platform.host.setEnv("CONSUL_CACERT", "/moved/operator/ca.pem");
+  await putFile(server, "/moved/operator/backup-key.txt", textOf(OPERATOR_BACKUP_KEY));
+  expect(await runOn(server, `snapshot inspect ${path}`)).toMatch(/^ KVS +1 /m);
+  expect(await runOn(server, `snapshot decode ${path}`)).toContain('"Type":"KVS"');
+
+  server.platform.host.setEnv("CONSUL_CACERT", "");
+  await putFile(server, "/etc/rollcall.d/backup-key.hcl", SETTINGS);
+  await putFile(server, "/b/short", whole.subarray(0, -1));
+  expect(await runOn(server, "snapshot restore /b/short")).toContain("failed to decrypt");
+  expect(await read()).toBe("new");
+  expect(await runOn(server, `snapshot restore ${path}`)).toBe("Restored snapshot\n");
+  expect(await read()).toBe("old");
+});
+
+test("history purge lists encrypted backups", async () => {
+  await using running = await startWithBackup();
+  const { server, path } = running;
+  await server.call("PUT /v1/history/purge?key=a");
+  expect((await server.call("GET /v1/history/purge?key=a")).body).toContain(path);
 });
 
 test("without a key, the servers keep their backups and upload none, which is critical", async () => {

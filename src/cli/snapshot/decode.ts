@@ -1,7 +1,14 @@
 /** `rollcall snapshot decode`: prints the records of a snapshot file as JSON. */
+import { Readable } from "node:stream";
 import { slicesOfFile } from "../../platform/index.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
-import { openSnapshotFile, READ_ERROR, readSnapshot, verifySnapshot } from "./snapshot-file.ts";
+import {
+  createFileDecrypter,
+  openSnapshotFile,
+  READ_ERROR,
+  readSnapshot,
+  verifySnapshot,
+} from "./snapshot-file.ts";
 
 export const snapshotDecode: Command = {
   name: "snapshot decode",
@@ -20,7 +27,8 @@ Usage: rollcall snapshot decode FILE
     // of a pipe is kept in memory for this.
     const piped: Uint8Array[] = [];
     if (file.sizeBytes === 0) for await (const slice of slicesOfFile(file)) piped.push(slice);
-    const read = () => (file.sizeBytes === 0 ? piped : slicesOfFile(file));
+    const decrypt = createFileDecrypter(context);
+    const read = () => decrypt(file.sizeBytes === 0 ? Readable.from(piped) : slicesOfFile(file));
     const { clock } = context.platform;
     const meta = await prefixErrors(READ_ERROR, verifySnapshot(clock, read()));
     context.stdout(`{"Data":${JSON.stringify(meta)},"Type":"SnapshotHeader"}\n`);

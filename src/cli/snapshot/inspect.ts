@@ -7,7 +7,7 @@ import { Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
 import { alignTabs } from "../output/table.ts";
-import { openSnapshotFile, readSnapshot } from "./snapshot-file.ts";
+import { createFileDecrypter, openSnapshotFile, readSnapshot } from "./snapshot-file.ts";
 
 const KV_DEPTH = 2;
 
@@ -39,7 +39,8 @@ Usage: rollcall snapshot inspect [options] FILE
     const { clock } = context.platform;
     await using file = await openSnapshotFile(context);
     using progress = new Progress(context, "Reading the snapshot");
-    const slices = progress.track("Reading the snapshot", slicesOfFile(file), file.sizeBytes);
+    const stored = progress.track("Reading the snapshot", slicesOfFile(file), file.sizeBytes);
+    const slices = createFileDecrypter(context)(stored);
     const { ID, Size, Index, Term, Version } = await readSnapshot(clock, slices, (record) => {
       const { type, key, sizeBytes } = record;
       byType.add(type, sizeBytes);

@@ -4,7 +4,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
 import { Progress } from "../output/progress.ts";
-import { openSnapshotFile } from "./snapshot-file.ts";
+import { createFileDecrypter, openSnapshotFile } from "./snapshot-file.ts";
 
 export const snapshotRestore: Command = {
   name: "snapshot restore",
@@ -22,7 +22,8 @@ Usage: rollcall snapshot restore [options] FILE
     await using file = await openSnapshotFile(context);
     using api = await createApiClient(context);
     using progress = new Progress(context, "Connecting to the agent");
-    const body = progress.track("Restoring the snapshot", slicesOfFile(file), file.sizeBytes);
+    const stored = progress.track("Restoring the snapshot", slicesOfFile(file), file.sizeBytes);
+    const body = createFileDecrypter(context)(stored);
     const restoring = api.call("PUT /v1/snapshot", { body });
     await prefixErrors("Error restoring snapshot", restoring);
     progress.print("Restored snapshot\n");

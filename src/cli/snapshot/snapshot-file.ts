@@ -5,6 +5,7 @@
 import type { Clock, DiskFile } from "../../platform/index.ts";
 import { readArchive } from "../../server/snapshot/index.ts";
 import { snapshotRecords, type SnapshotRecord } from "../../server/state/index.ts";
+import { createDecrypter } from "../backup/backup-keys.ts";
 import { checkArgumentCount, Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 
 type Archive = Parameters<typeof readArchive>[0];
@@ -32,6 +33,13 @@ export function readFileArgument(args: readonly string[]): string {
 export function openSnapshotFile({ args, platform }: CommandContext): Promise<DiskFile> {
   const opening = platform.disk.open(readFileArgument(args), { isReadOnly: true });
   return prefixErrors("Error opening snapshot file", opening);
+}
+
+/** Returns a function that decrypts the file of the only argument, if it is an encrypted backup. */
+export function createFileDecrypter(context: CommandContext): ReturnType<typeof createDecrypter> {
+  const advice =
+    'Load the environment.sh of your secure directory, or decrypt the file with "age -d -i backup-key.txt".';
+  return createDecrypter(context, { name: readFileArgument(context.args), advice });
 }
 
 /**

@@ -5,13 +5,16 @@
  */
 import { createHash } from "node:crypto";
 import { createServer } from "node:http";
+import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
-import { expect, test } from "vitest";
-import { noLogger } from "../../platform/index.ts";
+import { expect, test, vi } from "vitest";
+import { agePublicKeyOf, createAgeSecretKey, noLogger } from "../../platform/index.ts";
 import { yieldToEventLoop } from "../../platform/node/event-loop.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { BackupSchedule, type BackupScheduleOptions } from "./backup-schedule.ts";
+import { decryptBackup } from "./decrypt-backup.ts";
+import { scanBackup } from "./scan-backup.ts";
 import { archiveOf } from "./testkit.ts";
 
 const MINUTE_MS = 60_000;
@@ -355,4 +358,98 @@ test("makes a backup that became due while the machine was suspended", async () 
   platform.clock.jumpWall(120 * MINUTE_MS);
   await platform.clock.run(MINUTE_MS);
   await eventually(platform, () => schedule.status.Index, 102);
+});
+
+const { clock: keyClock } = simPlatform({ seed: 1 });
+const [KEY, OTHER_KEY] = [await createAgeSecretKey(keyClock), await createAgeSecretKey(keyClock)];
+const OTHER_PUBLIC_KEY = (await agePublicKeyOf(keyClock, OTHER_KEY)) ?? "";
+
+/** Runs a schedule until its first round has ended, and a minute longer. */
+async function leadOnce(platform: SimPlatform, options: Partial<BackupScheduleOptions>) {
+  const schedule = scheduleOn(platform, options);
+  using _leading = schedule.start();
+  await eventually(platform, () => schedule.firstRound.aborted, true);
+  await platform.clock.run(MINUTE_MS);
+  expect(schedule.status).toMatchObject({ Healthy: true, LastError: "" });
+  return schedule.status;
+}
+
+const indexIn = (platform: SimPlatform, stored: Uint8Array, key: string): Promise<number> =>
+  platform.clock.until(
+    scanBackup(
+      decryptBackup(platform, Readable.from([stored]), async () => [key]),
+      platform,
+    ),
+  );
+
+test("a new leader verifies an encrypted backup, and keeps one whose key it lacks until it expires", async () => {
+  const platform = simPlatform({ seed: 1 });
+  await leadOnce(platform, { secretKey: KEY });
+  await leadOnce(platform, { secretKey: KEY, ownId: B });
+  expect(await filesOn(platform)).toEqual(["101-aaaaaaaa.snap.age"]);
+
+  const rotated = scheduleOn(platform, { secretKey: OTHER_KEY });
+  using _leading = rotated.start();
+  for (const index of [101, 102]) {
+    await eventually(platform, () => rotated.status.Index, index);
+    await platform.clock.run(MINUTE_MS);
+    expect((await filesOn(platform)).filter((name) => name.startsWith("101-"))).toHaveLength(2);
+    await platform.clock.run(60 * MINUTE_MS);
+  }
+  const left = ["102-aaaaaaaa.snap.age", "103-aaaaaaaa.snap.age"];
+  await eventually(platform, () => filesOn(platform), left);
+});
+
+test("a server with only a public key verifies its backup, and uploads no plaintext", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const { objects } = await standInForS3(platform);
+  await leadOnce(platform, { location: BUCKET, publicKeys: [OTHER_PUBLIC_KEY] });
+  const [stored = Buffer.of()] = objects.values();
+  expect(stored.toString("latin1")).toMatch(/^age-encryption.org\/v1\n/);
+  expect(await indexIn(platform, stored, OTHER_KEY)).toBe(101);
+});
+
+test("a leader with a key replaces the cluster's unencrypted backups, unless they are damaged", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const { objects } = await standInForS3(platform);
+  const path = (name: string) => `/bucket/prod/dc1-20010101T000000Z-${name}`;
+  objects.set(path("7-bbbbbbbb.snap"), await buffer(archiveOf(7)));
+  objects.set(path("8-bbbbbbbb.snap"), Buffer.from("damaged"));
+  objects.set(path("9-cccccccc.snap"), await buffer(archiveOf(9)));
+  await leadOnce(platform, {
+    location: BUCKET,
+    ownId: B,
+    retain: 0,
+    shouldEncrypt: false,
+    secretKey: KEY,
+  });
+  expect([...objects.keys()].filter((key) => key.endsWith(".snap"))).toHaveLength(4);
+
+  const { Newest } = await leadOnce(platform, { location: BUCKET, secretKey: KEY });
+  expect([...objects.keys()].map((key) => key.replace(/.*Z-/, "")).toSorted()).toEqual([
+    "101-bbbbbbbb.snap.age",
+    "7-bbbbbbbb.snap.age",
+    "8-bbbbbbbb.snap",
+    "9-cccccccc.snap",
+  ]);
+  expect(Newest).toMatch(/-101-bbbbbbbb.snap.age$/);
+  const copy = objects.get(path("7-bbbbbbbb.snap.age")) ?? Buffer.of();
+  expect(await indexIn(platform, copy, KEY)).toBe(7);
+});
+
+test("encrypts a backup while it is encoded, in short steps, and never writes plaintext", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const yields = vi.spyOn(platform.scheduler, "yield");
+  const { capture, resume } = pausingCapture();
+  const schedule = scheduleOn(platform, { capture, secretKey: KEY });
+  using _leading = schedule.start();
+  const read = async () => {
+    const name = (await platform.disk.list(DIRECTORY))?.[0]?.name;
+    return Buffer.from(name === undefined ? [] : platform.disk.peek(`${DIRECTORY}/${name}`));
+  };
+  await eventually(platform, async () => (await read()).length > 5_000_000, true);
+  expect((await read()).includes(LARGE_ARCHIVE.subarray(1000, 1032))).toBe(false);
+  expect(yields.mock.calls.length).toBeGreaterThan(5_000_000 / 65_536);
+  resume();
+  await eventually(platform, () => schedule.status.Healthy, true);
 });

@@ -10,7 +10,7 @@ import { createHash, type Hash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, createGzip, type ZlibOptions } from "node:zlib";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
-import { convertOnThreads, type Clock } from "../../platform/index.ts";
+import { AGE_MAGIC, convertOnThreads, type Clock } from "../../platform/index.ts";
 import type { SnapshotMetaJson } from "../../raft/wire/index.ts";
 import { ByteSource } from "./byte-source.ts";
 import {
@@ -128,6 +128,7 @@ export async function readArchive(
 
 const GZIP_HEADER_BYTES = 10;
 const DECOMPRESS_ERROR = "failed to decompress snapshot: ";
+const ENCRYPTED_ADVICE = 'Use "rollcall backup", or decrypt it with "age -d -i backup-key.txt"';
 
 async function* decompress(
   archive: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
@@ -146,6 +147,10 @@ async function* decompress(
   const head = await source.readUpTo(GZIP_HEADER_BYTES);
   if (head.length < GZIP_HEADER_BYTES) {
     throw refused(DECOMPRESS_ERROR + (head.length === 0 ? "EOF" : "unexpected EOF"));
+  }
+  if (AGE_MAGIC.startsWith(Buffer.from(head).toString("latin1"))) {
+    await source.close();
+    throw refused(`${DECOMPRESS_ERROR}it is an encrypted backup. ${ENCRYPTED_ADVICE}`);
   }
   const bytes = pipeline(
     Readable.from(source.readRest(head), { objectMode: false }),

@@ -40,7 +40,7 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 
 /** Tags that need the program of their name in `PATH`. */
 const COMMANDS = `
-  apt-get busybox cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
+  age apt-get busybox cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
   libfaketime mvn nginx node-consul nomad openssl patroni perl pkill postgres prometheus promtool psql python-consul python3 redis-cli redis-server rpmbuild
   serf systemd-notify terraform-provider-consul tofu traefik unbound vault zsh`
   .trim()
@@ -97,7 +97,7 @@ const PROGRAMS = [...COMMANDS, ...TREES, ...SYSTEMD_TREES, ...ENVOYS];
 
 /** The gate provides these. scripts/test/tools.sh and peers.sh install the programs among them. */
 const GATE_REQUIREMENTS = `
-  apt-get cgroups chromium curl dig dnsmasq dpkg-deb envoy executable-node ip iptables jq linux openssl
+  age apt-get cgroups chromium curl dig dnsmasq dpkg-deb envoy executable-node ip iptables jq linux openssl
   perl pkill previous-release python3 root root-namespaces serf user-namespaces zsh`
   .trim()
   .split(/\s+/);

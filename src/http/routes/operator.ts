@@ -494,7 +494,10 @@ export const operatorRoutes = [
       description:
         "Requires `operator:write`. The source's data then replaces this datacenter's copies.",
       permission: "by-server",
-      query: { ...DC_PARAMETERS, from: { type: "text", description: "The name of the source datacenter." } },
+      query: {
+        ...DC_PARAMETERS,
+        from: { type: "text", description: "The name of the source datacenter." },
+      },
       responses: EMPTY_SUCCESS,
       handle: acceptSource,
     },

@@ -53,9 +53,8 @@ export function createCaContext(
   const logger = setup.logger.named("connect");
   let loaded: Promise<CertificateAuthority> | undefined;
   const isSecondary = config.datacenter !== config.primaryDatacenter;
-  const source = { store, delegate, apply: writes.applyOrThrow };
   const primary = isSecondary
-    ? primaryAuthority(setup, sourceDelegate(source, config.primaryDatacenter))
+    ? primaryAuthority(setup, sourceDelegate({ store, delegate, apply: writes.applyOrThrow }, config.primaryDatacenter))
     : undefined;
   const authority = (): Promise<CertificateAuthority> =>
     (loaded ??= onThreads(platform.clock, import("../ca/index.ts")).then(

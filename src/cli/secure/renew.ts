@@ -20,6 +20,7 @@ import {
   writeRecord,
   type ClusterDirectory,
 } from "./directory/index.ts";
+import { describeInstall } from "./steps.ts";
 
 export const secureRenew: Command = {
   name: "secure renew",
@@ -79,8 +80,8 @@ async function renewAll(
   });
   return `${lines.join("")}
 Next:
-  1. Install the certificates: ${installCommandOf(directory)}
-  2. Replace all copies of ${sharedFoldersOf(directory)} before they expire.
+  1. ${directory.isUpgraded ? "Run rollcall secure push, or install" : "Install"} each machine's certificate, as in:
+${describeInstall(directory, "server-1/tls", "HOST")}  2. Replace all copies of ${sharedFoldersOf(directory)} before they expire.
 `;
 }
 
@@ -108,15 +109,10 @@ async function renewOperator(
 
 Next:
   1. Replace the token in that folder: rollcall secure replace-management-token
-  2. Make the agents reject the earlier keys: rollcall secure push
+  2. Replace the backup key in that folder: rollcall secure rotate-backup-keys
+  3. Make the agents reject the earlier keys: rollcall secure push
 `;
 }
-
-/** Returns the command that brings changed certificates to the machines. */
-export const installCommandOf = ({ isUpgraded }: ClusterDirectory): string =>
-  isUpgraded
-    ? "rollcall secure push"
-    : "rollcall secure export NAME/tls | ssh HOST rollcall secure install";
 
 /** Lists the folders of which people and tools have copies. */
 export const sharedFoldersOf = ({ root, people }: ClusterDirectory): string =>

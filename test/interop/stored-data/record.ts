@@ -9,6 +9,7 @@ import { writeGoldenFile } from "../../sim/stored-data/golden-file.ts";
 import { deleteDirectories } from "../harness/directories.ts";
 import { Program } from "../harness/index.ts";
 import { recordApps } from "./apps-scene.ts";
+import { recordEncryptedBackup } from "./backup-scene.ts";
 import {
   recordDamagedServer,
   recordFollower,
@@ -35,6 +36,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   authorities: recordAuthorities,
   clients: recordClients,
   apps: recordApps,
+  "encrypted-backup": recordEncryptedBackup,
 };
 
 const [program = "", version = "", ...names] = process.argv.slice(2);

@@ -5,6 +5,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
+import { query, showMessage } from "../../dns/testkit.ts";
 import { BACKUP_NAME, initSecureWorld, type SecureWorld } from "./create-cluster.testkit.ts";
 import { updateRecord } from "./directory/index.ts";
 
@@ -68,11 +69,24 @@ describe("secure create-tokens", () => {
     await site.run("secure add-client app-1");
     const client = await site.boot("app-1", { host: "10.0.1.1" });
     await site.clock.run(5000);
+    const dig = async (): Promise<string> => {
+      const { signal } = new AbortController();
+      const [address, asked] = [
+        { host: client.host, port: 8600 },
+        query("consul.service.consul", "A"),
+      ];
+      const sent = client.platform.network.exchangeDatagram(address, asked, { signal });
+      return showMessage(await site.clock.until(sent)).answer.join();
+    };
+    expect(await dig()).toContain("10.0.0.1");
     await site.saveBackup(site.servers[0]);
     await site.boot("server-1");
 
     expect(await site.run(CREATE)).toMatchObject(failure("backup restore -new-cluster"));
-    await site.clock.run(60_000);
+    for (let round = 0; round < 6; round += 1) {
+      await site.clock.run(20_000);
+      expect(await dig()).toContain("10.0.0.1");
+    }
     expect((await client.call("GET /v1/kv/color")).status).not.toBe(404);
     expect(await site.run(RESTORE)).toMatchObject(SUCCESS);
     expect(await client.json("GET /v1/kv/color?raw")).toBe(1);
@@ -86,13 +100,22 @@ describe("secure create-tokens", () => {
     expect(results.filter(({ stdout }) => stdout.includes("Created the cluster"))).toHaveLength(1);
   });
 
-  test("creates a secondary datacenter, and gives a read replica no vote", async () => {
+  test("creates and restores a secondary datacenter, and gives a read replica no vote", async () => {
     await using site = await startSite(1);
     await site.run("secure add-datacenter dc2 10.2.0.1 10.2.0.2");
     await site.write("secure/dc2-server-1/replica.hcl", "read_replica = true");
     const servers = [await site.boot("dc2-server-1"), await site.boot("dc2-server-2")];
     expect((await site.run(CREATE)).stdout).toContain("Created the cluster of dc2.");
     expect(servers.map(({ isVoter }) => isVoter)).toEqual([false, true]);
+
+    await site.clock.run(30_000);
+    await servers[1]?.json("PUT /v1/kv/color", "2");
+    await site.saveBackup(servers[1]!, BACKUP_NAME.replace("dc1", "dc2"));
+    const replica = await site.boot("dc2-server-1");
+    await site.boot("dc2-server-2");
+    expect(await site.run(CREATE)).toMatchObject(failure("The servers of dc2 have no data"));
+    expect((await site.run(RESTORE)).stdout).toContain("Created the cluster of dc2 from dc2-");
+    expect(await replica.json("GET /v1/kv/color?raw")).toBe(2);
   });
 });
 
@@ -154,6 +177,18 @@ describe("backup restore -new-cluster", () => {
     await servers[2].json("PUT /v1/kv/color", "2");
     expect((await site.run(RESTORE)).stdout).toBe(`dc1 was already created from ${BACKUP_NAME}.\n`);
     expect(await servers[2].json("GET /v1/kv/color?raw")).toBe(2);
+  });
+
+  test("finishes an interrupted run although the new cluster has saved a later backup", async () => {
+    await using site = await startSite(1);
+    await site.saveBackup(site.servers[0]);
+    const server = await site.boot("server-1");
+    expect(await site.run(`${RESTORE} -timeout=0s`)).toMatchObject(failure("No cluster leader"));
+    await site.clock.run(20_000);
+    await site.saveBackup(server, BACKUP_NAME.replace("900", "999"));
+
+    expect(await site.run(RESTORE)).toMatchObject(SUCCESS);
+    expect(await site.run(RESTORE)).toMatchObject(failure("Nothing was restored"));
   });
 
   test("has all data or none after a power cut at any disk operation", async () => {

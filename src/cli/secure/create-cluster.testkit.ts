@@ -1,6 +1,6 @@
 /** Simulated machines with the files of `rollcall secure`, which can be wiped and cut off. */
 import { expect } from "vitest";
-import { simWorld, type SimAgent } from "../../agent/simulation/world.testkit.ts";
+import { simWorld, type AgentSpec, type SimAgent } from "../../agent/simulation/world.testkit.ts";
 import { COMMANDS } from "../registry.ts";
 import { runCli } from "../run-cli.ts";
 import { createTestHost } from "../testkit.ts";
@@ -48,7 +48,7 @@ export async function initSecureWorld(serverCount: number, seed: string | number
      *
      * @param options.host the address of a client
      */
-    async boot(name: string, { hcl = "", host = "" } = {}): Promise<SimAgent> {
+    async boot(name: string, { host = "", ...more }: AgentSpec = {}): Promise<SimAgent> {
       world.agents.findLast((agent) => agent.name === name)?.crash();
       const machine = await findMachine(name);
       const address = machine.address || host;
@@ -58,7 +58,7 @@ export async function initSecureWorld(serverCount: number, seed: string | number
       expect(await installOn(own, files)).toMatchObject({ exitCode: 0 });
 
       const argv = ["-config-dir=/etc/rollcall.d", `-bind=${address}`, `-client=${address}`];
-      const spec = { host: address, platform: own, argvOf: () => argv, hcl, token };
+      const spec = { host: address, platform: own, argvOf: () => argv, token, ...more };
       return await world.startAlone(name, { ...spec, isServer: machine.role === "server" });
     },
 

@@ -1,4 +1,4 @@
-/** The requests with which a command creates a cluster (`/v1/agent/cluster`). */
+/** The requests with which a command creates a cluster. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { validateCreation, type ClusterState } from "../../model/index.ts";
 import { deadlineSignal, pause } from "../../platform/index.ts";

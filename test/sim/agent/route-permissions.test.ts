@@ -208,7 +208,7 @@ const OPERATIONS: readonly Named[] = ROUTES.flatMap(
   ({ path, operations }) =>
     [...operations].map(([method, operation]) => [`${method} ${path}`, operation] as const),
   // Without a backend, it responds with 404 to every caller. http/routes/metrics-proxy.test.ts has
-  // its permissions. `agent/cluster` takes only the recovery token (create-cluster.test.ts).
+  // its permissions. `agent/cluster` takes only the recovery token.
 ).filter(([name]) => !/metrics-proxy|agent\/cluster/.test(name));
 const isPublic = ([, { permission }]: Named): boolean => permission === "none";
 const ofMesh = ([name]: Named): boolean =>

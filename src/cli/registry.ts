@@ -529,6 +529,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Replaces the keys that encrypt the backups",
     load: async () => (await import("./backup/rotate-backup-keys.ts")).secureRotateBackupKeys,
   },
+  "secure upgrade": {
+    synopsis: "Converts a secure directory from Rollcall 3.0.0",
+    load: async () => (await import("./secure/upgrade.ts")).secureUpgrade,
+  },
   "secure replace-management-token": {
     synopsis: "Rotates the management token and updates its files",
     load: async () =>

@@ -242,6 +242,10 @@ export class AclConnection implements Disposable {
     );
   }
 
+  async listNodes(): Promise<readonly Readonly<Record<"Node" | "Address", string>>[]> {
+    return (await this.#inTime.call("GET /v1/catalog/nodes")) ?? [];
+  }
+
   /** Returns the service that a prepared query looks up, or "" if there is no such query. */
   async findQueryTarget(name: string): Promise<string> {
     const found = await this.#inTime.callIfFound("GET /v1/query/:query/explain", {

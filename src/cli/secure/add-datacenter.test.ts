@@ -4,7 +4,8 @@ import { describe, expect, test } from "vitest";
 import { loadConfigFiles } from "../../config/index.ts";
 import { parseValidity } from "../../tls/index.ts";
 import { SecureMachines, SETTLE_MS } from "./cluster.testkit.ts";
-import { initCluster, interruptWrite, NO_WAIT } from "./testkit.ts";
+import { removeTree } from "./directory/index.ts";
+import { initCluster, NO_WAIT } from "./testkit.ts";
 
 const [PRIMARY, SECONDARY, ADDED, CLIENT] = ["10.0.0.1", "10.2.0.1", "10.2.0.2", "10.2.0.11"];
 
@@ -53,7 +54,7 @@ describe("secure add-datacenter", { tags: "ci" }, () => {
 
   test("corrects the address of an earlier attempt, and names the tokens of that attempt", async () => {
     const operator = await initCluster(PRIMARY);
-    const { platform, secure, read, write, readAll } = operator;
+    const { platform, secure, read } = operator;
     await using machines = new SecureMachines(operator);
     await machines.start(PRIMARY, "server-1");
     await secure("create-tokens");
@@ -63,44 +64,21 @@ describe("secure add-datacenter", { tags: "ci" }, () => {
       await read("secure/berlin-server-1/agent.hcl"),
     )?.[1];
     const retry = () => secure("add-datacenter", "berlin", SECONDARY);
-    expect((await retry()).stderr).toContain("secure/berlin-server-* and secure/berlin-client");
-    for (const path of Object.keys(await readAll())) {
-      if (/berlin-(server|client)/.test(path)) await platform.disk.remove(path);
-    }
-    for (const name of ["server-1/tls", "server-1", "client/tls", "client"]) {
-      await platform.disk.removeDirectory(`secure/berlin-${name}`);
+    expect((await retry()).stderr).toContain("contains datacenter berlin with different servers");
+    for (const name of ["server-1", "client"]) {
+      await removeTree(platform.disk, `secure/berlin-${name}`);
     }
 
     const { exitCode, stderr } = await retry();
     expect(exitCode).toBe(0);
-    expect(await read("secure/server-1/join-berlin.hcl")).toContain(`["${SECONDARY}"]`);
+    expect(await read("secure/server-1/cluster.hcl")).toContain(`["10.3.0.1", "${SECONDARY}"]`);
     const deletions = stderr.match(/acl token delete \S+/g) ?? [];
     expect(deletions).toHaveLength(2);
     const root = await operator.readManagementToken();
     expect(await machines.accepts(PRIMARY, leaked ?? "")).toBe(true);
     for (const line of deletions) await machines.command(PRIMARY, root, ...line.split(" "));
     expect(await machines.accepts(PRIMARY, leaked ?? "")).toBe(false);
-
-    // A repetition keeps an address that the operator has added.
-    await write("secure/server-1/join-berlin.hcl", `retry_join_wan = ["${ADDED}"]`);
     expect(await retry()).toMatchObject({ exitCode: 0, stderr: "" });
-    expect(await read("secure/server-1/join-berlin.hcl")).toContain(ADDED);
-  });
-
-  test("writes the same datacenter after an interruption at any write", async () => {
-    const args = ["add-datacenter", NO_WAIT, "dc2", SECONDARY, ADDED];
-    // The first write is that of `join-dc2.hcl`, and each directory has five files.
-    for (const write of [1, 2, 5, 8, 13, 16]) {
-      const { platform, secure, readAll } = await initCluster(PRIMARY);
-      interruptWrite(platform, write);
-      expect((await secure(...args)).stderr).toContain("interrupted");
-      expect((await secure(...args)).stderr).toContain("Error creating the token");
-
-      const files = await readAll();
-      expect(Object.keys(files).filter((path) => path.includes("dc2"))).toHaveLength(16);
-      const tokens = Object.values(files).flatMap((text) => text.match(/ replication = .*/g) ?? []);
-      expect(tokens).toEqual([tokens[0], tokens[0]]);
-    }
   });
 });
 
@@ -120,7 +98,7 @@ test("takes the settings that all datacenters share from the primary one", async
   ];
   expect(second).toMatchObject({
     datacenter: "dc2",
-    bootstrapExpect: 2,
+    bootstrapExpect: 0,
     dataDir: "/data",
     backup: first.backup,
     gossip: { encrypt: first.gossip.encrypt },
@@ -136,11 +114,12 @@ test("takes the settings that all datacenters share from the primary one", async
   const describeCertificate = async (name: string): Promise<string> => {
     const pem = await read(`secure/${name}/tls/certificate.pem`);
     const { subject, validFrom, validTo } = new X509Certificate(pem);
-    return `${subject} ${(parseValidity(validTo) - parseValidity(validFrom)) / 86_400_000}`;
+    return `${subject} ${Math.round((parseValidity(validTo) - parseValidity(validFrom)) / 86_400_000)}`;
   };
   await secure("renew");
   await secure("add-server", NO_WAIT, "-days=9", "10.0.0.3");
-  expect(await describeCertificate("dc2-client")).toBe("CN=client.dc2.consul 30");
+  await secure("add-client", "-datacenter=dc2", "app-1");
+  expect(await describeCertificate("dc2-nodes/app-1")).toBe("CN=client.dc2.consul 30");
   expect(await describeCertificate("dc3-server-1")).toBe("CN=server.dc3.consul 7");
   expect(await describeCertificate("server-3")).toBe("CN=server.dc1.consul 9");
   await secure("renew", "-days=90");

@@ -7,18 +7,19 @@ import { expect, test } from "vitest";
 import { loadConfigFiles } from "../../config/index.ts";
 import { httpsConfig } from "./cluster-files.ts";
 import { SecureMachines } from "./cluster.testkit.ts";
-import { initCluster, NO_WAIT } from "./testkit.ts";
+import { initCluster } from "./testkit.ts";
 
 const THREE = ["10.0.0.1", "10.0.0.2", "fd00::3"];
 
 test("writes a server with the settings of the first one, which does not bootstrap", async () => {
-  const { platform, secure, read, write, readAll } = await initCluster("-datacenter=eu", ...THREE);
-  await write("secure/server-1/backup.hcl", 'backup { path = "/mnt/backups" }\n');
-  const before = await readAll();
-  // Without a cluster, the command writes the files, but its work is not complete.
-  const { exitCode, stderr } = await secure("add-server", NO_WAIT, "10.0.0.4");
-  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("Run it again")]);
-  expect(await readAll()).toMatchObject(before);
+  const { platform, secure, read, write } = await initCluster("-datacenter=eu", ...THREE);
+  for (const n of [1, 2, 3]) await write(`secure/server-${n}/mnt.hcl`, 'backup { path = "/mnt" }');
+  await write("secure/server-1/only.hcl", 'log_level = "debug"');
+  await write("secure/server-1/nat.hcl", 'advertise_addr_wan = "192.0.2.1"');
+  const { exitCode, stdout } = await secure("add-server", "10.0.0.4");
+  expect(exitCode).toBe(0);
+  expect(stdout).toContain("Did not copy secure/server-1/only.hcl, because not all servers have");
+  expect(stdout).toContain("Did not copy secure/server-1/nat.hcl, because it sets advertise_addr");
 
   const load = async (name: string) =>
     (await loadConfigFiles([`secure/${name}`], { platform })).config;
@@ -62,14 +63,19 @@ test(
     expect(stdout).toContain("Created the token for db.\nWrote secure/server-db for db.example");
     expect((await secure("add-server", "-node=db", "db.example")).exitCode).toBe(0);
     expect((await secure("add-server", "-node=other", "db.example")).exitCode).toBe(1);
-    expect(stdout).toContain("Delete bootstrap_expect from secure/server-1/agent.hcl");
     expect(await read("secure/server-db/agent.hcl")).toContain(
       '\nnode_name = "db"\nbind_addr = "0.0.0.0"\n',
     );
     await secure("add-server", "10.0.0.3");
-    expect(await read("secure/server-3/agent.hcl")).toContain(
-      '\nretry_join = ["db.example", "10.0.0.1"]\n',
+    expect(await read("secure/server-3/cluster.hcl")).toContain(
+      '\nretry_join = ["10.0.0.1", "10.0.0.3", "db.example"]\n',
     );
+
+    // While the cluster is down, the work is complete only with -offline.
+    await machines.stop("10.0.0.1");
+    expect(await secure("add-server", "-timeout=0s", "10.0.0.4")).toMatchObject({ exitCode: 1 });
+    expect(await secure("add-server", "-offline", "10.0.0.4")).toMatchObject({ exitCode: 0 });
+    expect(await secure("add-server", "-ssh=me@", "10.0.0.3")).toMatchObject({ exitCode: 0 });
   },
 );
 
@@ -84,21 +90,25 @@ test("says what the directory of an existing cluster lacks", async () => {
 test.each<[readonly string[], Record<string, string>, string]>([
   [[], {}, "Missing ADDRESS argument"],
   [["10.0.0.4:8300"], {}, 'Invalid address "10.0.0.4:8300"'],
-  [["10.0.0.2"], {}, "secure/server-2 already uses the address 10.0.0.2."],
-  [["FD00:0::3"], {}, "secure/server-3 already uses the address fd00::3."],
+  [["-node=a", "10.0.0.2"], {}, "secure/server-2 already uses the address 10.0.0.2."],
+  [["-node=a", "FD00:0::3"], {}, "secure/server-3 already uses the address fd00::3."],
+  [["-node=a", "10.0.0.4", "10.0.0.5"], {}, "-node names one server"],
+  [["-ssh=-oProxyCommand=x", "10.0.0.4"], {}, "Invalid SSH destination"],
+  [["-ssh=10.0.0.2", "10.0.0.4"], {}, "secure/server-2 already uses the SSH destination"],
   [["-node=../client", "10.0.0.4"], {}, 'Invalid name "../client"'],
-  [["-node=server-2", "10.0.0.4"], {}, "Directory secure/server-2 is not empty."],
-  [["10.0.0.4", "10.0.0.5"], {}, "There are no certificates in 10.0.0.5."],
+  [["-node=server-2", "10.0.0.4"], {}, "The name server-2 belongs to another machine"],
+  [["10.0.0.4", "other/secure"], {}, 'Invalid address "other/secure"'],
   [["-authority=usb", "10.0.0.4"], {}, "usb doesn't contain a CA."],
-  [["10.0.0.4"], { "client/agent.hcl": 'encrypt = "x"' }, "have different encrypt values"],
-  [["10.0.0.4"], { "server-1/a.hcl": "bootstrap = true" }, "a.hcl sets bootstrap, which"],
-  [["10.0.0.4"], { "server-1/a.json": '{"bootstrap_expect": 3}' }, "sets bootstrap_expect"],
-  [["10.0.0.4"], { "server-1/a.hcl": 'advertise_addr = "192.0.2.1"' }, "sets advertise_addr"],
-  [["10.0.0.4"], { "server-1/a.hcl": 'addresses { dns = "10.0.0.1" }' }, "sets addresses"],
+  [["10.0.0.4"], { "client/key.hcl": 'encrypt = "x"' }, "have different encrypt values"],
+  [["10.0.0.4"], { "server-1/agent.hcl": "bootstrap = true" }, "agent.hcl sets bootstrap, which"],
+  [["10.0.0.4"], { "server-1/agent.hcl": 'advertise_addr = "192.0.2.1"' }, "sets advertise_addr"],
+  [["10.0.0.4"], { "server-1/agent.hcl": 'addresses { dns = "10.0.0.1" }' }, "sets addresses"],
   [["10.0.0.4"], { "server-1/a.hcl": "ports {" }, "Error reading secure/server-1/a.hcl"],
 ])("%j with %j writes nothing: %s", { tags: "ci" }, async (args, files, error) => {
-  const { secure, write, readAll } = await initCluster(...THREE);
-  for (const [path, text] of Object.entries(files)) await write(`secure/${path}`, text);
+  const { secure, read, write, readAll } = await initCluster(...THREE);
+  for (const [path, text] of Object.entries(files)) {
+    await write(`secure/${path}`, `${await read(`secure/${path}`)}\n${text}`);
+  }
   const before = await readAll();
   const { exitCode, stderr } = await secure("add-server", ...args);
   expect(stderr).toContain(error);

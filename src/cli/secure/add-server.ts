@@ -1,177 +1,232 @@
-/**
- * `rollcall secure add-server`: writes the certificate and the configuration of one more server,
- * and creates its token.
- */
-import { createAgentCertificate } from "../../mesh/ca/index.ts";
+/** `rollcall secure add-server`: writes the certificates and the configuration of more servers. */
 import { toPlain, type Value } from "../../encoding/hcl/index.ts";
-import {
-  checkArgumentCount,
-  checkFlagOrder,
-  Failure,
-  type Command,
-  type CommandContext,
-} from "../base/command.ts";
+import { checkFlagOrder, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { connectionFlags } from "./acl-connection.ts";
 import {
-  addAgentDirectory,
-  AWAITS_TOKENS,
-  parseConfig,
-  readAgentDirectories,
-  readAgentDirectory,
-  requireOneGossipKey,
-} from "./agent-directories.ts";
-import { finishNewAgents, tokensOf } from "./agent-tokens.ts";
-import {
-  addressesOf,
   authorityFlag,
-  datacenterFlag,
   daysFlag,
-  findClusterDirectory,
-  readClusterDirectory,
-  readTextFile,
-  type ClusterDirectory,
-  type IssuedCertificate,
-} from "./cluster-directory.ts";
+  issueCertificate,
+  readAuthority,
+  readCertificateDefaults,
+  readDays,
+} from "./certificates/index.ts";
 import {
   bindAddressOf,
-  canonicalAddress,
-  checkAddress,
   createNodeTokens,
-  namesOfAddresses,
+  keyFiles,
   quote,
+  readServerAddresses,
   type NodeTokens,
 } from "./cluster-files.ts";
-import { describeNewServer } from "./steps.ts";
+import {
+  addAgentDirectory,
+  changeDirectory,
+  datacenterFlag,
+  DERIVED_FILE,
+  findClusterDirectory,
+  parseConfig,
+  prefixOf,
+  readTextFile,
+  recordSsh,
+  requireOneGossipKey,
+  serversOf,
+  type ClusterDirectory,
+  type Machine,
+} from "./directory/index.ts";
+import { finishNewMachines, offlineFlag } from "./new-machines.ts";
+import { withJoinAddresses } from "./old-layout.ts";
+import { readSshDestinations, sshFlag } from "./ssh-flag.ts";
 
 export const secureAddServer: Command = {
   name: "secure add-server",
   usage: `
-Usage: rollcall secure add-server [options] ADDRESS [DIRECTORY]
+Usage: rollcall secure add-server [options] ADDRESS... [DIRECTORY]
 
-  Adds a new server's files to the directory created by "rollcall secure init"
-  and creates its token in the running cluster. The server has its own
-  certificate and tokens, and takes its other settings from the first server in
-  its datacenter. It joins the existing servers and never bootstraps a new
-  cluster. Existing files aren't modified. If the command is interrupted, run it
-  again.
+  Adds servers to the directory created by "rollcall secure init". Each gets its
+  own certificate and tokens, and takes its other settings from the first server
+  in its datacenter. The join addresses of all agents are updated. Run the
+  command again to finish after an interruption, or to change a server's SSH
+  destination.
 
-  Requires the CA files. Unless CONSUL_HTTP_ADDR is set, the command connects
-  using the settings in operator/environment.sh.
+  Requires the CA files. If the cluster exists, the command creates the servers'
+  tokens. Unless CONSUL_HTTP_ADDR is set, it connects using the settings in
+  operator/environment.sh.
 
-      $ rollcall secure add-server 10.0.0.4
+      $ rollcall secure add-server -ssh=deploy@ 10.0.0.4 10.0.0.5
       $ rollcall secure add-server -datacenter=dc2 10.2.0.4`,
   flags: [
     ...connectionFlags,
     authorityFlag,
     datacenterFlag,
-    daysFlag("same as the first server's certificate"),
+    daysFlag("same as the operator's certificate"),
     flag("text", "node", "Name of the server. Default: server-N, where N is the next number.", {
       value: "name",
     }),
+    offlineFlag,
+    sshFlag,
   ],
   async run(context) {
-    const { args, flags, platform, stdout } = context;
+    const { args, flags, platform } = context;
+    const { disk } = platform;
     checkFlagOrder(args);
-    checkArgumentCount(args, 2);
-    const [given, directory] = args;
-    if (given === undefined) throw new Failure("Missing ADDRESS argument");
-    checkAddress(given);
-    const address = canonicalAddress(given);
-    const root = await findClusterDirectory(context, directory);
-    const cluster = await readClusterDirectory(context, root);
-    const servers = findServers(cluster, root, flags.text("datacenter"));
-
-    const owner = cluster.issued.find((issued) => addressesOf(issued).includes(address));
-    const { name, node } = chooseNames(servers, flags.text("node"));
-    if (owner === undefined) {
-      const files = await createFiles(context, { root, cluster, servers, node, address });
-      await addAgentDirectory(platform.disk, `${root}/${name}`, files);
+    if (args.length === 0) throw new Failure("Missing ADDRESS argument");
+    const last = args.slice(1).at(-1);
+    const hasDirectory = last !== undefined && (await disk.list(`${last}/operator`)) !== undefined;
+    const addresses = readServerAddresses(hasDirectory ? args.slice(0, -1) : args);
+    if (flags.has("node") && addresses.length > 1) {
+      throw new Failure("-node names one server, so pass only one address");
     }
-    const added = await readAgentDirectory(platform.disk, root, owner?.name ?? name);
-    // A repeated command finds a server of this datacenter that only joins a cluster.
-    const isConflict =
-      owner !== undefined &&
-      (!servers.slice(1).includes(owner) ||
-        added.setting("bootstrap_expect") !== "" ||
-        (flags.has("node") && owner.name !== name));
-    if (isConflict) {
-      throw new Failure(
-        `${added.path} already uses the address ${address}. To replace its machine, install that directory again.`,
+    const ssh = readSshDestinations(flags, addresses);
+    const root = await findClusterDirectory(context, hasDirectory ? last : undefined);
+
+    const { servers, result } = await changeDirectory(platform, root, async (directory) => {
+      const datacenter = flags.text("datacenter").toLowerCase() || directory.primary;
+      const [template] = serversOf(directory, datacenter);
+      if (template === undefined) {
+        throw new Failure(`${root} contains no servers for datacenter ${quote(datacenter)}.`);
+      }
+      const planned = planServers(directory, datacenter, addresses, flags.text("node"));
+      const added = planned.filter(({ isNew }) => isNew);
+      const { created, notes } = await createFiles(context, directory, template, added);
+
+      const destinations = planned.map(({ name, address }) => [name, ssh.get(address)] as const);
+      await recordSsh(disk, directory, new Map(destinations));
+      for (const [name, files] of created) await addAgentDirectory(disk, `${root}/${name}`, files);
+      const lines = planned.map(({ name, address, isNew }) =>
+        isNew
+          ? `Wrote ${root}/${name} for ${address}, using the settings from ${template.path}.\n`
+          : `${root}/${name} already has the address ${address}.\n`,
       );
-    }
+      return { servers: planned, result: [...lines, ...notes].join("") };
+    });
 
-    if (tokensOf(added).length === 0) await platform.disk.remove(`${added.path}/${AWAITS_TOKENS}`);
-    else await finishNewAgents(context, root, [added.name]);
-    const template = await readAgentDirectory(platform.disk, root, servers[0].name);
-    stdout(describeNewServer({ root, configDir: cluster.configDir, address, added, template }));
+    const names = servers.map(({ name }) => name);
+    await finishNewMachines(context, root, names, result);
     return 0;
   },
 };
 
-/** The certificates of the servers of a datacenter. The first server is the template. */
-type Servers = readonly [IssuedCertificate, ...IssuedCertificate[]];
-
-/** @param datacenter "" selects the primary one, for which the operator's certificate was issued */
-function findServers({ issued }: ClusterDirectory, root: string, datacenter: string): Servers {
-  const primary = issued.find(({ name }) => name === "operator" || name === "client");
-  const wanted = (datacenter || (primary?.request.datacenter ?? "")).toLowerCase();
-  const [first, ...others] = issued.filter(
-    ({ request }) => request.kind === "server" && request.datacenter.toLowerCase() === wanted,
-  );
-  if (first !== undefined) return [first, ...others];
-  throw new Failure(`${root} contains no servers for datacenter ${quote(wanted)}.`);
+interface PlannedServer extends Pick<Machine, "name" | "node" | "address"> {
+  readonly isNew: boolean;
 }
 
 /**
- * Returns the names of the new server's directory and node.
+ * Returns the server for each address. A new one never gets the name of a removed one, whose
+ * machine may still be running.
  *
- * @param given the name of the node, or "" for the next number
+ * @param given the name of the node, or "" for the next numbers
+ * @throws {Failure} if an address or the name belongs to another machine
  */
-function chooseNames(servers: Servers, given: string): Readonly<Record<"name" | "node", string>> {
-  const [{ name: first, request }] = servers;
-  const secondary = `${request.datacenter}-server-`;
-  const prefix = first.startsWith(secondary) ? secondary : "server-";
-  const numbers = servers.map(({ name }) => Number(/server-(\d+)$/.exec(name)?.[1] ?? 0));
-  const node = given || `${prefix}${Math.max(servers.length, ...numbers) + 1}`;
-  if (!/^[a-z\d]([a-z\d-]*[a-z\d])?$/i.test(node)) {
-    throw new Failure(`Invalid name ${quote(node)}: use letters, digits and hyphens`);
-  }
-  return { name: node.startsWith(prefix) ? node : prefix + node, node };
+function planServers(
+  directory: ClusterDirectory,
+  datacenter: string,
+  addresses: readonly string[],
+  given: string,
+): readonly PlannedServer[] {
+  const { machines, record } = directory;
+  const prefix = `${prefixOf(directory, datacenter)}server-`;
+  const taken = [...machines, ...record.removed].filter((one) => one.datacenter === datacenter);
+  const numbers = taken.map(({ node }) => Number(/server-(\d{1,9})$/i.exec(node)?.[1] ?? 0));
+  let number = Math.max(serversOf(directory, datacenter).length, ...numbers);
+
+  return addresses.map((address) => {
+    const owner = machines.find((machine) => machine.address === address);
+    if (owner?.datacenter === datacenter && (given === "" || given === owner.node)) {
+      return { name: owner.name, node: owner.node, address, isNew: false };
+    }
+    if (owner !== undefined) {
+      throw new Failure(`${owner.path} already uses the address ${address}.`);
+    }
+
+    number += 1;
+    const node = given || `${prefix}${number}`;
+    if (!/^[a-z\d]([a-z\d-]*[a-z\d])?$/i.test(node)) {
+      throw new Failure(`Invalid name ${quote(node)}: use letters, digits and hyphens`);
+    }
+    const name = node.startsWith(prefix) ? node : prefix + node;
+    const isSame = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
+    if (taken.some((one) => isSame(one.node, node) || isSame(one.name, name))) {
+      throw new Failure(`The name ${node} belongs to another machine, or to a removed one.`);
+    }
+    return { name, node, address, isNew: true };
+  });
 }
 
-interface Plan extends Readonly<Record<"root" | "node" | "address", string>> {
-  readonly cluster: ClusterDirectory;
-  readonly servers: Servers;
-}
-
-/** Returns the files of the new server, by their paths within its directory. */
+/** Returns the files of each server by its directory, and lines about those that it lacks. */
 async function createFiles(
-  { platform }: CommandContext,
-  { root, cluster, servers, node, address }: Plan,
-): Promise<ReadonlyMap<string, string>> {
-  requireOneGossipKey(await readAgentDirectories(platform.disk, root));
-  const [template] = servers;
-  const original = await readAgentDirectory(platform.disk, root, template.name);
-  const peers = servers.flatMap((server) => addressesOf(server).slice(0, 1));
-  const tokens = createNodeTokens(platform);
-  const files = new Map<string, string>();
-  for (const [name, text] of original.files) {
-    checkShareable(`${original.path}/${name}`, text, addressesOf(template));
-    files.set(name, adaptConfig(text, { node, address, peers, tokens }));
+  context: CommandContext,
+  directory: ClusterDirectory,
+  template: Machine,
+  servers: readonly PlannedServer[],
+): Promise<{ created: ReadonlyMap<string, ReadonlyMap<string, string>>; notes: string[] }> {
+  const { flags, platform } = context;
+  const created = new Map<string, ReadonlyMap<string, string>>();
+  if (servers.length === 0) return { created, notes: [] };
+  requireOneGossipKey(directory);
+  const authority = await readAuthority(context, directory);
+  const defaults = await readCertificateDefaults(platform.disk, directory);
+  const trusted = await readTextFile(platform.disk, `${template.path}/tls/ca.pem`);
+  const { datacenter } = template;
+  const peers = serversOf(directory, datacenter);
+
+  const { copied, notes } = selectFiles(directory, template);
+  for (const { name, node, address } of servers) {
+    const tokens = createNodeTokens(platform);
+    const configs = [...copied].map(([file, original]) => {
+      const text = adaptConfig(original, { node, address, tokens });
+      return [file, directory.isUpgraded ? text : withJoinAddresses(text, peers)] as const;
+    });
+    const pair = issueCertificate(platform, authority, {
+      kind: "server",
+      datacenter,
+      domain: defaults.domain,
+      addresses: [address],
+      days: readDays(flags) ?? defaults.days,
+    });
+    created.set(name, new Map([...configs, ["tls/ca.pem", trusted], ...keyFiles("tls", pair)]));
+  }
+  return { created, notes };
+}
+
+/**
+ * Returns the template's files that a new server gets, and a line for each of the others.
+ *
+ * @throws {Failure} if the main file has a setting that two servers cannot share
+ */
+function selectFiles(
+  directory: ClusterDirectory,
+  template: Machine,
+): { copied: ReadonlyMap<string, string>; notes: string[] } {
+  const peers = serversOf(directory, template.datacenter);
+  const copied = new Map<string, string>();
+  const notes: string[] = [];
+  for (const [name, text] of template.files) {
+    if (name === DERIVED_FILE) continue;
+    const path = `${template.path}/${name}`;
+    const key = findOwnKey(path, text, template.address);
+    if (key !== undefined && name === "agent.hcl") {
+      throw new Failure(
+        `${path} sets ${key}, which a new server cannot share. Move that setting to another file in ${template.path}. Nothing was written.`,
+      );
+    }
+    if (key !== undefined) notes.push(`Did not copy ${path}, because it sets ${key}.\n`);
+    else if (directory.isUpgraded && !peers.every(({ files }) => files.has(name))) {
+      notes.push(`Did not copy ${path}, because not all servers have that file.\n`);
+    } else copied.set(name, text);
   }
 
-  const request = { ...template.request, ...namesOfAddresses([address]) };
-  const { certificate, privateKey } = createAgentCertificate(platform, cluster.authority, request);
-  files.set("tls/ca.pem", await readTextFile(platform.disk, `${template.path}/ca.pem`));
-  return files.set("tls/key.pem", privateKey).set("tls/certificate.pem", certificate);
+  if (!template.isServer) {
+    notes.push(
+      "These files contain no tokens or gossip key because the cluster predates this directory.\nThe server also needs a configuration like that of the others, without bootstrap_expect.\n",
+    );
+  }
+  return { copied, notes };
 }
 
 interface NewServer {
   readonly node: string;
   readonly address: string;
-  /** Addresses of the other servers. */
-  readonly peers: readonly string[];
   readonly tokens: NodeTokens;
 }
 
@@ -186,38 +241,23 @@ const OWN_LINES: readonly (readonly [RegExp, (server: NewServer) => string])[] =
   ],
 ];
 const OWN_TOKEN = /\b(agent|agent_recovery)("?\s*[=:]\s*)"[^"]*"/g;
-const RETRY_JOIN = /^retry_join *= \[([^\]]*)\]/m;
 const OWN_KEYS = /^(bootstrap(_expect)?|node_(id|name)|bind_addr|advertise_addr.*|serf_[lw]an)$/;
 
-function adaptConfig(text: string, server: NewServer): string {
-  const adapted = OWN_LINES.reduce(
+const adaptConfig = (text: string, server: NewServer): string =>
+  OWN_LINES.reduce(
     (rest, [line, write]) => rest.replace(line, write(server)),
     text.replace(
       OWN_TOKEN,
       (_, key: keyof NodeTokens, sign: string) => key + sign + quote(server.tokens[key]),
     ),
   );
-  return adapted.replace(RETRY_JOIN, (_, entries: string) => {
-    const added = server.peers.map(quote).filter((peer) => !entries.includes(peer));
-    return `retry_join = [${[...added, entries].join(", ")}]`;
-  });
-}
 
-/**
- * Checks that a server's configuration can serve as the template for another server.
- *
- * @throws {Failure} if an operator has added a setting that two servers cannot share
- */
-function checkShareable(path: string, text: string, addresses: readonly string[]): void {
+/** Returns a key that an operator has added to a server's file, and that no other can share. */
+function findOwnKey(path: string, text: string, address: string): string | undefined {
   const shared = OWN_LINES.reduce((rest, [line]) => rest.replace(line, ""), text);
   const hasAddress = (value: Value): boolean =>
-    addresses.some((address) => JSON.stringify(toPlain(value)).includes(quote(address)));
-  const [key] =
-    [...parseConfig(path, shared).entries].find(
-      ([name, value]) => OWN_KEYS.test(name) || (name === "addresses" && hasAddress(value)),
-    ) ?? [];
-  if (key === undefined) return;
-  throw new Failure(
-    `${path} sets ${key}, which the new server cannot share. Remove it before running this command. Nothing was written.`,
-  );
+    JSON.stringify(toPlain(value)).includes(quote(address));
+  return [...parseConfig(path, shared).entries].find(
+    ([name, value]) => OWN_KEYS.test(name) || (name === "addresses" && hasAddress(value)),
+  )?.[0];
 }

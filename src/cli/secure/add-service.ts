@@ -8,7 +8,7 @@ import type { Policy } from "../acl/policy-kind.ts";
 import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
 import { flag, type CommandFlags } from "../base/flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
-import { findClusterDirectory, readOptionalFile } from "./cluster-directory.ts";
+import { findClusterDirectory, readOptionalFile } from "./directory/index.ts";
 import { createSecret } from "./cluster-files.ts";
 import { descriptionOfService, writeServicePolicy, type ServiceAccess } from "./service-policy.ts";
 

@@ -13,7 +13,7 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from "no
 import type { KeyObject } from "node:crypto";
 import { messageOf } from "../../errors/index.ts";
 import { Failure } from "../base/command.ts";
-import type { AgentDirectory } from "./agent-directories.ts";
+import type { AgentDirectory } from "./directory/agent-directory.ts";
 import { quote } from "./cluster-files.ts";
 
 /** The name of the primary datacenter's directory. Others have their datacenter as a prefix. */
@@ -114,10 +114,14 @@ const SECRET_KEY =
  * settings of the usual clients, including the token `default`, which the servers do not send and
  * without which DNS finds no service.
  *
- * @param clients the directory that the usual clients of the datacenter share
+ * @param clients the files that the usual clients of the datacenter share
+ * @param addresses the list of servers in HCL, or "" if another file has it
  * @throws {Failure} if an operator has added a secret to its files
  */
-export function automaticClientFiles(clients: AgentDirectory): ReadonlyMap<string, string> {
+export function automaticClientFiles(
+  clients: Pick<AgentDirectory, "path" | "files">,
+  addresses: string,
+): ReadonlyMap<string, string> {
   const files = new Map<string, string>();
   for (const [name, original] of clients.files) {
     const text = original.replaceAll(RECEIVED_LINES, "");
@@ -133,8 +137,7 @@ export function automaticClientFiles(clients: AgentDirectory): ReadonlyMap<strin
   const request = `# The servers send the certificate, the gossip key and the agent's token, in exchange for the JWT in node.hcl.
 auto_config {
   enabled = true
-  server_addresses = ${clients.setting("retry_join")}
-}
+${addresses === "" ? "" : `  server_addresses = ${addresses}\n`}}
 `;
   return files.set("agent.hcl", `${request}\n${files.get("agent.hcl")}`);
 }

@@ -80,6 +80,7 @@ describe("a machine with the files of secure issue-jwt", { tags: "ci" }, () => {
     await secure("enable-auto-config", "-datacenter=dc2");
     await machines.start(SECONDARY, "dc2-server-1");
     await platform.clock.until(machines.agentAt(SECONDARY).agent.joinConfigured("wan"));
+    await secure("create-tokens");
     await platform.clock.run(2 * SETTLE_MS);
     await machines.stop(PRIMARY);
     await platform.clock.run(MINUTE_MS);
@@ -175,7 +176,7 @@ test("no machine gets the signing key, and a client gets no secret but its two t
   expect(await secure("export", "auto-config")).toMatchObject({ exitCode: 1, stdout: "" });
 
   const { files } = decodeMachineFiles(await issue(operator, "web-1"));
-  expect([...files.keys()]).toEqual(["agent.hcl", "tls/ca.pem", "node.hcl"]);
+  expect([...files.keys()]).toEqual(["agent.hcl", "cluster.hcl", "tls/ca.pem", "node.hcl"]);
   expect([...files.values()].join("")).not.toMatch(/PRIVATE KEY|encrypt =|key_file|cert_file/);
   expect(files.get("agent.hcl")?.match(/\w+(?= = "[\da-f-]{36}")/g)).toEqual(["default"]);
 });

@@ -150,6 +150,7 @@ describe("secure create-tokens", { tags: "ci" }, () => {
   test("warns if the policy of DNS exists with other rules", async () => {
     const operator = await initCluster(SERVER);
     await using machines = new SecureMachines(operator);
+    await operator.write("secure/server/bootstrap.hcl", "bootstrap_expect = 1");
     await machines.start(SERVER, "server-1");
     await operator.platform.clock.run(SETTLE_MS);
     const policy = { Name: "read-services", Rules: 'acl = "write"' };
@@ -218,7 +219,8 @@ describe("secure replace-management-token", { tags: "ci" }, () => {
     expect(await listAccepted()).toEqual([false, true]);
 
     await machines.stop(SERVER);
-    await machines.start(SERVER, "-bootstrap", "server-1");
+    await cluster.write("secure/server/bootstrap.hcl", "bootstrap_expect = 1");
+    await machines.start(SERVER, "server-1");
     await cluster.platform.clock.run(SETTLE_MS);
     expect(await listAccepted()).toEqual([false, true]);
 

@@ -6,11 +6,6 @@ import type { Disk } from "../../platform/index.ts";
 import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import {
-  primaryDatacenterOf,
-  readAgentDirectories,
-  type AgentDirectory,
-} from "./agent-directories.ts";
-import {
   authorizationConfig,
   AUTO_CONFIG_DIRECTORY,
   automaticClientFiles,
@@ -20,13 +15,22 @@ import {
   SIGNING_KEY_FILE,
 } from "./auto-config-files.ts";
 import {
+  changeDirectory,
+  DERIVED_FILE,
   directoryFlag,
   findClusterDirectory,
-  readConfigDir,
+  isConfigFile,
+  prefixOf,
   readOptionalFile,
   readTextFile,
-} from "./cluster-directory.ts";
-import { describeInstall, installCommand } from "./steps.ts";
+  serversOf,
+  sharedFilesOf,
+  writeFile,
+  type AgentDirectory,
+  type ClusterDirectory,
+  type Machine,
+} from "./directory/index.ts";
+import { describeNextSteps, installCommand } from "./steps.ts";
 
 export const secureEnableAutoConfig: Command = {
   name: "secure enable-auto-config",
@@ -56,29 +60,33 @@ Usage: rollcall secure enable-auto-config [options]
     const { disk } = platform;
     checkArgumentCount(args, 0);
     const root = await findClusterDirectory(context);
-    const { clients, servers } = await readDatacenter(disk, root, flags.text("datacenter"));
-    const output = clients.path.replace(/client$/, AUTO_CONFIG_DIRECTORY);
-    const clientFiles = automaticClientFiles(clients);
-    const authority = await readTextFile(disk, `${clients.path}/tls/ca.pem`);
+    await changeDirectory(platform, root, async (directory) => {
+      const { clients, servers } = await readDatacenter(disk, directory, flags.text("datacenter"));
+      const output = clients.path.replace(/client$/, AUTO_CONFIG_DIRECTORY);
+      const shared = await sharedFilesOf(disk, directory, "client", clients.datacenter);
+      const files = new Map(
+        [...shared].filter(([name]) => isConfigFile(name) && name !== DERIVED_FILE),
+      );
+      const addresses = directory.isUpgraded ? "" : clients.setting("retry_join");
+      const clientFiles = automaticClientFiles({ path: clients.path, files }, addresses);
+      const authority = await readTextFile(disk, `${clients.path}/tls/ca.pem`);
 
-    const keyPath = `${output}/${SIGNING_KEY_FILE}`;
-    const pem = flags.bool("new-key")
-      ? createSigningKey()
-      : await readOrCreateKey(disk, keyPath, servers);
-    const authorization = authorizationConfig(parseSigningKey(keyPath, pem), servers);
+      const keyPath = `${output}/${SIGNING_KEY_FILE}`;
+      const pem = flags.bool("new-key")
+        ? createSigningKey()
+        : await readOrCreateKey(disk, keyPath, servers);
+      const authorization = authorizationConfig(parseSigningKey(keyPath, pem), servers);
 
-    // The key comes first, so that a run after an interruption continues with the same key.
-    await disk.makeDirectory(`${output}/tls`);
-    await disk.replace(keyPath, Buffer.from(pem));
-    for (const [name, text] of [...clientFiles, ["tls/ca.pem", authority] as const]) {
-      await disk.replace(`${output}/${name}`, Buffer.from(text));
-    }
-    for (const { path } of servers) {
-      await disk.replace(`${path}/${SERVER_FILE}`, Buffer.from(authorization));
-    }
-
-    const configDir = await readConfigDir(disk, root);
-    stdout(describeNextSteps({ root, configDir, output }, clients, servers));
+      // The key comes first, so that a run after an interruption continues with the same key.
+      await writeFile(disk, keyPath, pem);
+      for (const [name, text] of [...clientFiles, ["tls/ca.pem", authority] as const]) {
+        await writeFile(disk, `${output}/${name}`, text);
+      }
+      for (const { path } of servers) {
+        await writeFile(disk, `${path}/${SERVER_FILE}`, authorization);
+      }
+      stdout(describeResult(directory, output, { clients, servers }));
+    });
     return 0;
   },
 };
@@ -86,7 +94,7 @@ Usage: rollcall secure enable-auto-config [options]
 interface Datacenter {
   /** The directory that its usual clients share. */
   readonly clients: AgentDirectory;
-  readonly servers: readonly AgentDirectory[];
+  readonly servers: readonly Machine[];
 }
 
 /**
@@ -95,19 +103,23 @@ interface Datacenter {
  * @param given its name, or "" for the primary one
  * @throws {Failure} if they are missing, or if a server already accepts the JWTs of another issuer
  */
-async function readDatacenter(disk: Disk, root: string, given: string): Promise<Datacenter> {
-  const all = await readAgentDirectories(disk, root);
-  const wanted = given.toLowerCase() || primaryDatacenterOf(all);
-  const own = all.filter(({ datacenter }) => datacenter === wanted);
-  const clients = own.find(({ name }) => name === "client" || name === `${wanted}-client`);
-  const servers = own.filter(({ isServer }) => isServer);
-  if (clients === undefined || clients.setting("retry_join") === "" || servers.length === 0) {
+async function readDatacenter(
+  disk: Disk,
+  directory: ClusterDirectory,
+  given: string,
+): Promise<Datacenter> {
+  const { root, primary, directories } = directory;
+  const wanted = given.toLowerCase() || primary;
+  const clients = directories.find(({ name }) => name === `${prefixOf(directory, wanted)}client`);
+  const servers = serversOf(directory, wanted);
+  if (clients?.datacenter !== wanted || servers.length === 0) {
     throw new Failure(
       `${root} is missing the server and client configuration for ${wanted || "a datacenter"}. Check -directory and -datacenter. If the cluster predates this directory, see docs/security/encryption.md.`,
     );
   }
 
-  for (const { path, files } of servers) {
+  const shared = await sharedFilesOf(disk, directory, "server", wanted);
+  for (const { path, files } of [...servers, { path: `${root}/server`, files: shared }]) {
     const [other] =
       [...files].find(([name, text]) => name !== SERVER_FILE && text.includes("auto_config")) ?? [];
     if (other === undefined) continue;
@@ -136,21 +148,18 @@ async function readOrCreateKey(
   );
 }
 
-function describeNextSteps(
-  { root, configDir, output }: Readonly<Record<"root" | "configDir" | "output", string>>,
-  clients: AgentDirectory,
-  servers: readonly AgentDirectory[],
+function describeResult(
+  directory: ClusterDirectory,
+  output: string,
+  { clients, servers }: Datacenter,
 ): string {
   const option = clients.name === "client" ? "" : ` -datacenter=${clients.datacenter}`;
-  const installs = servers.map(({ name }) => describeInstall({ root, configDir }, name, "HOST"));
   return `Wrote ${output}, plus ${SERVER_FILE} for each server in ${clients.datacenter}.
-
-Next steps (docs/deploy/automatic-machines.md):
-
-  1. Install the files on the servers. Restart any running servers one at a time.
-${installs.join("")}  2. Give a copy of ${output} to the tool that provisions your machines, and to
-     nobody else: anyone with its key can add a machine to the datacenter.
-  3. Have the tool run this command for each new machine:
-       rollcall secure issue-jwt${option} NAME | ${installCommand("HOST", configDir)}
+Running servers need a restart, one at a time.
+${describeNextSteps(directory, servers)}
+Then give a copy of ${output} to the tool that provisions your machines, and to
+nobody else: anyone with its key can add a machine to the datacenter. Have the tool run
+this command for each new machine (docs/deploy/automatic-machines.md):
+       rollcall secure issue-jwt${option} NAME | ${installCommand("HOST", directory.configDir)}
 `;
 }

@@ -18,12 +18,13 @@ import type { Platform } from "../../platform/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { readApiConfig } from "../api/api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import { authorityFiles, createAuthority, issueCertificate } from "./certificates/index.ts";
 import {
   certificateConfig,
-  createCertificateFiles,
   createGossipKey,
   environmentScript,
   httpsConfig,
+  keyFiles,
   quote,
 } from "./cluster-files.ts";
 
@@ -90,29 +91,47 @@ export async function readExistingCluster(context: CommandContext): Promise<Exis
 export function createReplacementFiles(
   platform: Pick<Platform, "clock" | "random">,
   { datacenter, domain, servers }: ExistingCluster,
-  { outputDir, days }: Readonly<{ outputDir: string; days: number }>,
+  { outputDir, days }: Readonly<{ outputDir: string; days: number | undefined }>,
 ): Map<string, string> {
   if (servers.length === 0) throw new Failure("The agent doesn't know of any servers");
-  const directories = new Map(servers.map(({ name, addresses }) => [`server-${name}`, addresses]));
-  const files = createCertificateFiles(platform, {
-    datacenter,
-    domain,
-    days,
-    servers: directories,
-  });
-  return files.set("operator/environment.sh", environmentScript("", outputDir));
+  const authority = createAuthority(platform);
+  const files = new Map<string, string>();
+  for (const [name, text] of authorityFiles(domain, authority)) {
+    files.set(`authority/${name}`, text);
+  }
+  for (const { path, ...holder } of [
+    { path: "operator", kind: "cli" } as const,
+    { path: "client/tls", kind: "client" } as const,
+    ...servers.map(
+      ({ name, addresses }) => ({ path: `server-${name}/tls`, kind: "server", addresses }) as const,
+    ),
+  ]) {
+    const pair = issueCertificate(platform, authority, { ...holder, datacenter, domain, days });
+    files.set(`${path}/ca.pem`, authority.certificate);
+    for (const [name, text] of keyFiles(path, pair)) files.set(name, text);
+  }
+  return files.set("operator/environment.sh", environmentScript("", `${outputDir}/operator`));
 }
 
 /** Returns the same files, and the settings that enable encryption and HTTPS. */
 export function createEncryptionFiles(
   platform: Pick<Platform, "clock" | "random">,
   cluster: ExistingCluster,
-  { configDir, outputDir, days }: Readonly<{ configDir: string; outputDir: string; days: number }>,
+  {
+    configDir,
+    outputDir,
+    days,
+  }: Readonly<{ configDir: string; outputDir: string; days: number | undefined }>,
 ): ReadonlyMap<string, string> {
   const { servers, isGossipEncrypted } = cluster;
   const files = createReplacementFiles(platform, cluster, { outputDir, days });
   for (const [at, { name, addresses }] of servers.entries()) {
-    if (at === 0) files.set("operator/environment.sh", environmentScript(addresses[0], outputDir));
+    if (at === 0) {
+      files.set(
+        "operator/environment.sh",
+        environmentScript(addresses[0], `${outputDir}/operator`),
+      );
+    }
     files.set(`server-${name}/https.hcl`, httpsConfig(addresses[0]).trimStart());
   }
   const gossipKey = isGossipEncrypted ? undefined : createGossipKey(platform);

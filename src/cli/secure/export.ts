@@ -1,130 +1,107 @@
 /** `rollcall secure export`: prints the files that one machine needs, and no others. */
-import { isUtf8 } from "node:buffer";
 import type { Disk } from "../../platform/index.ts";
-import {
-  checkArgumentCount,
-  checkFlagOrder,
-  Failure,
-  readNamedFile,
-  type Command,
-} from "../base/command.ts";
+import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import {
-  clientsDirectoryOf,
-  readAgentDirectories,
-  readAgentDirectory,
-} from "./agent-directories.ts";
-import { SIGNING_KEY_FILE } from "./auto-config-files.ts";
-import { directoryFlag, findClusterDirectory, readConfigDir } from "./cluster-directory.ts";
+  directoryFlag,
+  filesOf,
+  findClusterDirectory,
+  findMachine,
+  prefixOf,
+  readDirectory,
+  readTextFile,
+  type ClusterDirectory,
+} from "./directory/index.ts";
 import { encodeMachineFiles } from "./machine-files.ts";
-
-/** Matches `server-1`, `dc2-nodes/app-1` and `client/tls`, but no path that leads outside. */
-const NAME = /^(?:((?:[\w-]+-)?nodes)\/)?(\w[\w.-]*?)(\/tls)?\/?$/;
 
 export const secureExport: Command = {
   name: "secure export",
   usage: `
 Usage: rollcall secure export [options] NAME
 
-  Prints one machine's files for "rollcall secure install" to read. NAME is a
-  path within the directory created by "rollcall secure init", such as server-1
-  or nodes/app-1. A client's export includes the files shared by all clients in
-  its datacenter. To export only the certificates, use server-1/tls or
-  client/tls. The output contains secrets, but never the CA key.
+  Prints one machine's files for "rollcall secure install" to read. Use it if
+  you deploy with another tool than "rollcall secure push". NAME is a machine in
+  the directory created by "rollcall secure init", such as server-1 or
+  nodes/app-1. The output includes the files that the machine shares with
+  others. To export only the certificates, use server-1/tls or nodes/app-1/tls.
+  The output contains secrets, but never the CA key.
 
       $ rollcall secure export server-1 | ssh 10.0.0.1 rollcall secure install`,
   flags: [
-    flag(
-      "bool",
-      "bootstrap",
-      "Add a file that sets bootstrap_expect to the number of servers in the datacenter. Use this only if you've lost all of them.",
-    ),
+    flag("bool", "bootstrap", "No longer supported. Use rollcall backup restore -new-cluster."),
     directoryFlag,
   ],
   async run(context) {
     const { args, flags, platform, stdout, stderr } = context;
+    if (flags.bool("bootstrap")) {
+      throw new Failure(
+        "-bootstrap is no longer supported, because it lets a server that loses its disk start an empty cluster. If you've lost all servers, run rollcall secure push -restore=LOCATION, or export without the flag and run rollcall backup restore -new-cluster (docs/runbooks/restore.md).",
+      );
+    }
     checkFlagOrder(args);
     checkArgumentCount(args, 1);
     const [given] = args;
     if (given === undefined) throw new Failure("Missing NAME argument");
-    const root = await findClusterDirectory(context);
-    const [, nodes, last = "", tls] = NAME.exec(given) ?? [];
-    const name = nodes === undefined ? last : `${nodes}/${last}`;
+    const directory = await readDirectory(platform.disk, await findClusterDirectory(context));
+    const [, name = "", tls] = /^(.*?)(\/tls)?\/?$/s.exec(given) ?? [];
 
-    const own = last === "" ? [] : await readTree(platform.disk, `${root}/${name}`);
-    const shared =
-      nodes === undefined
-        ? []
-        : await readTree(platform.disk, `${root}/${clientsDirectoryOf(nodes)}`);
-    const files = new Map(
-      [...shared, ...own].filter(([path]) => tls === undefined || path.startsWith("tls/")),
-    );
-    if (own.length === 0 || !files.has("tls/ca.pem")) {
-      throw new Failure(
-        `${root}/${given} is not an agent directory. Pass a name such as server-1 or nodes/app-1.`,
-      );
-    }
-    const authorityKey = [...files.keys()].find((path) => path.endsWith("-ca-key.pem"));
-    if (authorityKey !== undefined) {
-      throw new Failure(
-        `The files for ${name} include ${authorityKey}. The CA key must not be on any agent's machine, so move it elsewhere.`,
-      );
-    }
-    if (files.has(SIGNING_KEY_FILE)) {
-      throw new Failure(
-        `The files for ${name} include ${SIGNING_KEY_FILE}, which must not be on any agent's machine. To export the files for an automatically provisioned machine, run rollcall secure issue-jwt NAME.`,
-      );
-    }
-
-    if (flags.bool("bootstrap")) {
-      files.set("bootstrap.hcl", await bootstrapConfig(platform.disk, root, name));
-    }
+    const machine = findMachine(directory, name);
+    const all = machine
+      ? await filesOf(platform.disk, directory, machine)
+      : await readShared(platform.disk, directory, name, tls !== undefined);
+    const files = new Map([...all].filter(([path]) => !tls || path.startsWith("tls/")));
     if (context.terminalSize?.("stdout") !== undefined) {
       throw new Failure(
         `The output contains secrets. Pipe it to the machine: rollcall secure export ${given} | ssh HOST rollcall secure install`,
       );
     }
-    if ((await readAgentDirectory(platform.disk, root, name)).awaitsTokens) {
+    if (machine?.awaitsTokens) {
       stderr(
         `Warning: the token for ${name} may not exist yet. Run rollcall secure create-tokens.\n`,
       );
     }
-    stdout(encodeMachineFiles({ configDir: await readConfigDir(platform.disk, root), files }));
+
+    // The configuration of `secure init -existing` is only a part of the machine's.
+    const isComplete = machine !== undefined && files.has("agent.hcl");
+    const { configDir } = directory;
+    stdout(encodeMachineFiles({ configDir, files, ...(isComplete && { isComplete }) }));
     return 0;
   },
 };
 
-/** Reads all files below a directory, except hidden and temporary ones. */
-async function readTree(
+/**
+ * Returns the files of a directory that belongs to no single machine, such as `client`.
+ *
+ * @throws {Failure} if no machine could use them
+ */
+async function readShared(
   disk: Disk,
-  directory: string,
-  prefix = "",
-): Promise<readonly (readonly [path: string, text: string])[]> {
-  const files: (readonly [string, string])[] = [];
-  for (const { name, kind } of (await disk.list(directory)) ?? []) {
-    if (name.startsWith(".") || name.endsWith(".tmp")) continue;
-    const path = `${directory}/${name}`;
-    if (kind === "directory") {
-      files.push(...(await readTree(disk, path, `${prefix}${name}/`)));
-      continue;
-    }
-    const bytes = await readNamedFile(path, disk);
-    if (!isUtf8(bytes)) throw new Failure(`${path} is not a text file, so it cannot be exported.`);
-    files.push([prefix + name, Buffer.from(bytes).toString("utf8")]);
+  directory: ClusterDirectory,
+  name: string,
+  isOnlyTls: boolean,
+): Promise<ReadonlyMap<string, string>> {
+  const { root, datacenters, isUpgraded } = directory;
+  const datacenterOf = (suffix: string): string | undefined =>
+    datacenters.find((one) => name === prefixOf(directory, one) + suffix);
+  const datacenter = datacenterOf("client");
+  if (datacenter !== undefined && !isUpgraded) {
+    return await filesOf(disk, directory, { name, role: "client", datacenter });
   }
-  return files;
-}
+  if (datacenter !== undefined) {
+    throw new Failure(
+      "Each client has its own certificate. Add the machine with rollcall secure add-client NAME, and export nodes/NAME or nodes/NAME/tls.",
+    );
+  }
 
-/** Returns the setting with which the servers of a datacenter form a new cluster. */
-async function bootstrapConfig(disk: Disk, root: string, name: string): Promise<string> {
-  const servers = (await readAgentDirectories(disk, root)).filter(({ isServer }) => isServer);
-  const own = servers.find((server) => server.name === name);
-  if (own === undefined) {
-    throw new Failure(`-bootstrap only applies to servers, and ${name} isn't one.`);
+  if (datacenterOf("auto-config") === undefined) {
+    throw new Failure(
+      `${root}/${name} is not an agent directory. Pass a name such as server-1 or nodes/app-1.`,
+    );
   }
-  const voters = servers.filter(
-    ({ datacenter, setting }) =>
-      datacenter === own.datacenter && setting("read_replica") !== "true",
+  if (isOnlyTls) {
+    return new Map([["tls/ca.pem", await readTextFile(disk, `${root}/${name}/tls/ca.pem`)]]);
+  }
+  throw new Failure(
+    `${root}/${name} contains the signing key, which must not be on any agent's machine. To export the files for an automatically provisioned machine, run rollcall secure issue-jwt NAME.`,
   );
-  return `bootstrap_expect = ${voters.length}\n`;
 }

@@ -13,6 +13,16 @@ test.each<[readonly string[], string]>([
   [[], "Missing SERVER-ADDRESS argument"],
   [["a", "b", "a"], "Address a is listed twice"],
   [["a:8300"], 'Invalid address "a:8300": pass an IP address or a hostname, without a port'],
+  [
+    ["--", "-oProxyCommand"],
+    'Invalid address "-oProxyCommand": pass an IP address or a hostname, without a port',
+  ],
+  [["fd00::1", "FD00:0::1"], "Address fd00::1 is listed twice"],
+  [
+    ["-ssh=root@a", "a", "b"],
+    "Pass -ssh=USER@ once, or a different -ssh destination for each server",
+  ],
+  [["-datacenter=../a", "a"], 'Invalid datacenter name "../a": use letters, digits and hyphens'],
   [['a"'], 'Invalid address "a\\"": pass an IP address or a hostname, without a port'],
 ])("%j: %s", async (args, error) => {
   const { exitCode, stderr, disk } = await init(...args);
@@ -30,7 +40,8 @@ test("writes the files of one server with a host name, and tells where to copy t
   const read = async (path: string): Promise<string> =>
     Buffer.from((await disk.read(`/out/${path}`)) ?? "").toString("utf8");
   const config = await read("server-1/agent.hcl");
-  expect(config).toContain('\nretry_join = ["db.example"]\n');
+  expect(config).not.toContain("bootstrap");
+  expect(await read("server-1/cluster.hcl")).toContain('\nretry_join = ["db.example"]\n');
   expect(config).toContain('\nbind_addr = "0.0.0.0"\n');
   const { subjectAltName } = new X509Certificate(await read("server-1/tls/certificate.pem"));
   expect(subjectAltName).toBe(
@@ -53,7 +64,7 @@ test.for([{ PWD: "/elsewhere" }, {}])(
 
 test("saves backups in a bucket, and says what that needs", async () => {
   const { stdout, disk } = await init("-backups=s3://b/c", "10.0.0.1");
-  expect(stdout).toContain("to s3://b/c.\n     Give each server access to the bucket");
+  expect(stdout).toContain("to s3://b/c.\n    Give each server access to the bucket");
   const config = Buffer.from((await disk.read("secure/server-1/agent.hcl")) ?? "").toString();
   expect(config).toContain('\nbackup { s3 = "s3://b/c" }\n');
 });
@@ -114,7 +125,8 @@ test.each([
   // The command has reached `a` at another address, which must remain valid.
   expect(stdout).toContain("/out/server-a/tls to a, valid for 10.0.0.1, 127.0.0.66\n");
   expect(stdout).toContain("/out/server-b/tls to b, valid for 10.0.0.2\n");
-  const names = async (path: string) => (await disk.list(path))?.map(({ name }) => name).toSorted();
+  const names = async (path: string) =>
+    (await disk.list(path))?.map(({ name }) => name).filter((name) => name !== ".lock");
   expect(await names("/out")).toEqual(["authority", "client", "operator", "server-a", "server-b"]);
   expect(await names("/out/server-a")).toEqual(["tls"]);
   // The cluster may serve HTTPS on another port, or not at all.

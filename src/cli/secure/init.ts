@@ -6,20 +6,16 @@ import { isAbsolute, join } from "node:path";
 import { clientFlags } from "../base/client-flags.ts";
 import { Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { daysFlag, readDays } from "./cluster-directory.ts";
-import {
-  CERTIFICATE_DAYS,
-  createClusterFiles,
-  DEFAULT_CONFIG_DIR,
-  readServerAddresses,
-  writeNewDirectory,
-} from "./cluster-files.ts";
-import { CURRENT_FORMAT, encodeRecord, RECORD_FILE } from "./directory/index.ts";
+import { daysFlag, readDays } from "./certificates/index.ts";
+import { DEFAULT_CONFIG_DIR, quote, readServerAddresses } from "./cluster-files.ts";
+import { createDirectory, readDirectory } from "./directory/index.ts";
 import {
   createEncryptionFiles,
   readExistingCluster,
   createReplacementFiles,
 } from "./existing-cluster.ts";
+import { createClusterFiles } from "./new-cluster.ts";
+import { readSshDestinations, sshFlag } from "./ssh-flag.ts";
 import {
   describeEncryption,
   describeNewCluster,
@@ -35,12 +31,13 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
 
   Generates everything a new cluster needs to encrypt and verify all connections
   and enforce ACLs: a certificate authority (CA), certificates and configuration
-  files for each server and for the clients, a gossip encryption key, and ACL
-  tokens. The configuration also enables the web UI, backups, the audit log and
-  metrics. Pass the IP addresses or hostnames of your servers, typically three
-  or five. Existing files are never overwritten.
+  files for each server and for the clients, a gossip encryption key, backup
+  keys and ACL tokens. The configuration also enables the web UI, backups, the
+  audit log and metrics. Pass the IP addresses or hostnames of your servers,
+  typically three or five. Existing files are never overwritten.
 
-      $ rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3
+      $ rollcall secure init -ssh=deploy@ 10.0.0.1 10.0.0.2 10.0.0.3
+      $ rollcall secure push
 
   With -existing, the command generates files that enable encryption on a
   running cluster in three steps, with no downtime. It reads the server list,
@@ -67,11 +64,12 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
       value: "directory",
     }),
     flag("text", "datacenter", "Name of the datacenter. Default: dc1.", { value: "name" }),
-    daysFlag(String(CERTIFICATE_DAYS)),
+    daysFlag("as long as the CA, ten years"),
     flag("text", "domain", "The cluster's DNS domain. Default: consul.", { value: "domain" }),
     flag("text", "output", "Output directory, which must be new or empty. Default: secure.", {
       value: "directory",
     }),
+    sshFlag,
   ],
   async run(context) {
     const { args, flags, platform, stdout } = context;
@@ -81,25 +79,25 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
       configDir: flags.text("config-dir") || DEFAULT_CONFIG_DIR,
       outputDir: isAbsolute(output) ? output : join(platform.host.workingDirectory(), output),
     };
-    const days = readDays(flags) ?? CERTIFICATE_DAYS;
+    const days = readDays(flags);
     if (!flags.bool("existing")) {
       const servers = readServerAddresses(args);
       const dataDir = flags.text("data-dir") || "/var/lib/rollcall";
       const options = {
         ...paths,
         servers,
+        ssh: readSshDestinations(flags, servers),
         dataDir,
         days,
         backups: flags.text("backups") || `${dataDir}/backups`,
-        datacenter: flags.text("datacenter") || "dc1",
+        datacenter: checkDatacenterName(flags.text("datacenter").toLowerCase() || "dc1"),
         domain: flags.text("domain") || "consul",
       };
-      const files = new Map(createClusterFiles(platform, options));
-      files.set(RECORD_FILE, encodeRecord({ format: CURRENT_FORMAT }));
-      await writeNewDirectory(platform.disk, output, files);
-      stdout(describeNewCluster(options));
+      await createDirectory(platform, output, await createClusterFiles(platform, options));
+      stdout(describeNewCluster(await readDirectory(platform.disk, output), options.backups));
       return 0;
     }
+    if (flags.has("ssh")) throw new Failure("-ssh only applies to a new cluster");
     if (args.length > 0) {
       throw new Failure("-existing reads the servers from an agent: omit their addresses");
     }
@@ -108,8 +106,14 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
       ? [createReplacementFiles, describeReplacement]
       : [createEncryptionFiles, describeEncryption];
     const files = createFiles(platform, cluster, { ...paths, days });
-    await writeNewDirectory(platform.disk, output, files);
+    await createDirectory(platform, output, files);
     stdout(describe(paths, cluster));
     return 0;
   },
 };
+
+/** The name is part of paths and of certificates. */
+function checkDatacenterName(name: string): string {
+  if (/^\w[\w-]*$/.test(name)) return name;
+  throw new Failure(`Invalid datacenter name ${quote(name)}: use letters, digits and hyphens`);
+}

@@ -20,21 +20,12 @@ async function createOperator(...flags: readonly string[]) {
 }
 
 test.each([
-  ["server-2", ["agent.hcl", ...TLS]],
+  ["server-2", ["backup-key.hcl", "agent.hcl", "cluster.hcl", ...TLS]],
   ["server-2/tls", TLS],
-  ["client/", ["agent.hcl", ...TLS]],
-  ["nodes/app-1", ["agent.hcl", ...TLS, "node.hcl"]],
+  ["nodes/app-1/", ["agent.hcl", "cluster.hcl", ...TLS.toSpliced(1, 0, "node.hcl")]],
 ])("exports the files of %s, and no others", async (name, paths) => {
   const { exported } = await createOperator();
   expect([...decodeMachineFiles(await exported(name)).files.keys()]).toEqual(paths);
-});
-
-test("-bootstrap counts the servers of one datacenter", async () => {
-  const { secure, exported } = await createOperator();
-  await secure("add-server", NO_WAIT, "10.0.0.3");
-  await secure("add-datacenter", NO_WAIT, "dc2", "10.2.0.1");
-  const { files } = decodeMachineFiles(await exported("-bootstrap", "server-3"));
-  expect(files.get("bootstrap.hcl")).toBe("bootstrap_expect = 3\n");
 });
 
 test.each([
@@ -44,7 +35,7 @@ test.each([
   ["server-1/..", "is not an agent directory"],
   ["nodes/app-2", "is not an agent directory"],
   ["server-2", "The CA key must not be on any agent's machine"],
-  ["-bootstrap client", "-bootstrap only applies to servers"],
+  ["-bootstrap server-1", "backup restore -new-cluster"],
 ])("export %s prints nothing: %s", async (line, error) => {
   const { secure, write } = await createOperator();
   await write("secure/server-2/tls/consul-agent-ca-key.pem", "");
@@ -110,10 +101,8 @@ test.each([
 
 test("the printed steps name a directory that is not a usual one", async () => {
   const { secure } = await createOperator("-config-dir=/config");
-  for (const command of ["renew", "enable-auto-config"]) {
-    const installs = new Set((await secure(command)).stdout.match(/secure install.*/g));
-    expect([...installs]).toEqual(["secure install -config-dir=/config"]);
-  }
+  const installs = new Set((await secure("enable-auto-config")).stdout.match(/secure install.*/g));
+  expect([...installs]).toEqual(["secure install -config-dir=/config"]);
 });
 
 test("follows no link that the former owner of the directory has left in it", async () => {
@@ -152,15 +141,13 @@ test("replaces no file if it cannot set the owner", async () => {
 test.each([
   ["server-1", "server-1", 0],
   ["server-1", "server-2", 1],
-  ["server-1", "client", 1],
   ["server-1", "nodes/app-1", 1],
   ["nodes/app-1", "server-1", 1],
   ["nodes/app-1", "server-1/tls", 1],
-  ["server-1", "client/tls", 1],
+  ["server-1", "nodes/app-1/tls", 1],
   ["server-1", "server-1/tls", 0],
   ["server-1", "server-2/tls", 1],
-  ["nodes/app-1", "client", 0],
-  ["client", "nodes/app-1", 0],
+  ["nodes/app-1", "nodes/app-1/tls", 0],
 ])("on the machine of %s, installing %s exits with %i", async (first, second, exitCode) => {
   const { exported } = await createOperator();
   const machine = simPlatform({ seed: 2 });
@@ -173,7 +160,7 @@ test.each([
   ["server-1", "server-1"],
   ["server-1", "server-1/tls"],
   ["nodes/app-1", "nodes/app-1"],
-  ["nodes/app-1", "client"],
+  ["nodes/app-1", "nodes/app-1/tls"],
 ])("on the machine of %s, %s of another cluster needs -force", async (first, second) => {
   const { secure, exported } = await createOperator();
   await secure("init", "-output=staging", "10.0.0.1");

@@ -5,7 +5,6 @@
 import { IDENTITY_NAME } from "../../model/index.ts";
 import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { readAgentDirectories, type AgentDirectory } from "./agent-directories.ts";
 import {
   AUTO_CONFIG_DIRECTORY,
   parseSigningKey,
@@ -16,8 +15,10 @@ import {
   datacenterFlag,
   directoryFlag,
   findClusterDirectory,
+  readDirectory,
   readTextFile,
-} from "./cluster-directory.ts";
+  type AgentDirectory,
+} from "./directory/index.ts";
 import { DEFAULT_CONFIG_DIR, quote } from "./cluster-files.ts";
 import { encodeMachineFiles } from "./machine-files.ts";
 
@@ -52,7 +53,7 @@ Usage: rollcall secure issue-jwt [options] NAME
     if (ttlMs <= 0) throw new Failure("-ttl must be positive because every JWT must expire");
 
     const root = await findClusterDirectory(context);
-    const directories = await readAgentDirectories(disk, root);
+    const { directories } = await readDirectory(disk, root);
     const shared = findSharedDirectory(directories, root, flags.text("datacenter").toLowerCase());
     const namesake = directories.find(
       ({ datacenter, setting }) =>

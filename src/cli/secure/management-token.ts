@@ -8,7 +8,7 @@ import { GLOBAL_MANAGEMENT_ID } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import { readOperatorVariable, type AclConnection } from "./acl-connection.ts";
-import { readOptionalFile } from "./cluster-directory.ts";
+import { readOptionalFile } from "./directory/index.ts";
 
 /** The description that servers give the initial management token. */
 const DESCRIPTION = "Initial Management Token";

@@ -10,19 +10,15 @@ import type { Disk } from "../../platform/index.ts";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { AclConnection, connectionFlags, readOperatorVariable } from "./acl-connection.ts";
-import {
-  primaryDatacenterOf,
-  readAgentDirectories,
-  type AgentDirectory,
-} from "./agent-directories.ts";
 import { tokensOf } from "./agent-tokens.ts";
+import { createSecret } from "./cluster-files.ts";
 import {
   findClusterDirectory,
-  readConfigDir,
+  readDirectory,
   readOptionalFile,
   readTextFile,
-} from "./cluster-directory.ts";
-import { createSecret } from "./cluster-files.ts";
+  type AgentDirectory,
+} from "./directory/index.ts";
 import {
   createManagementToken,
   deleteReplacedTokens,
@@ -60,7 +56,8 @@ Usage: rollcall secure replace-management-token [options]
     const { disk } = context.platform;
     checkArgumentCount(context.args, 0);
     const root = await findClusterDirectory(context);
-    const directories = await readAgentDirectories(disk, root);
+    const directory = await readDirectory(disk, root);
+    const { directories } = directory;
     const current = await readOperatorVariable(disk, root, "CONSUL_HTTP_TOKEN");
     const inUse = [current, ...directories.flatMap(managementSecretsOf)].filter(
       (one) => one !== "",
@@ -71,8 +68,7 @@ Usage: rollcall secure replace-management-token [options]
       );
     }
 
-    const primary = primaryDatacenterOf(directories);
-    using acl = await AclConnection.open(context, { root, primary });
+    using acl = await AclConnection.open(context, directory);
     const unfinishedPath = `${root}/operator/next-token`;
     const unfinished = (await readOptionalFile(disk, unfinishedPath)).trim();
     const given = await readGivenSecret(context);
@@ -97,13 +93,13 @@ Usage: rollcall secure replace-management-token [options]
     const previous = [...inUse, unfinished].filter((one) => one !== "" && one !== secret);
     await recordReplacedSecrets(disk, root, previous);
     await writeOperatorToken(disk, root, secret);
-    for (const directory of directories) await replaceSecrets(disk, directory, previous, secret);
+    for (const one of directories) await replaceSecrets(disk, one, previous, secret);
 
     await deleteReplacedTokens(context, acl, root);
     await disk.remove(unfinishedPath);
-    const servers = directories.filter((directory) => managementSecretsOf(directory).length > 0);
-    const configDir = await readConfigDir(disk, root);
-    context.stdout(describeNewManagementToken({ root, configDir }, servers));
+    const servers = directories.filter((one) => managementSecretsOf(one).length > 0);
+    const names = servers.map(({ name }) => name);
+    context.stdout(describeNewManagementToken(directory, names));
     return 0;
   },
 };

@@ -154,7 +154,7 @@ test.each<[readonly string[], Record<string, string>, string]>([
   [[], {}, "Missing NAME argument"],
   [["../server-1"], {}, 'Invalid name "../server-1"'],
   [["Server-1"], {}, "secure/server-1 already uses the name server-1."],
-  [["a", "other"], {}, "other/client/agent.hcl is missing"],
+  [["a", "other"], {}, "other is missing or empty"],
   [["A"], { "nodes/a/node.hcl": "" }, "Directory secure/nodes/a is not empty."],
   [["a"], { "client/a.hcl": 'acl { tokens { agent = "x" } }' }, "Delete that line, then"],
 ])("add-client %j with %j writes nothing: %s", async (args, files, error) => {

@@ -1,6 +1,6 @@
 /** The steps that the `rollcall secure` commands print after they have written their files. */
-import type { AgentDirectory } from "./agent-directories.ts";
-import { shellQuote, USUAL_CONFIG_DIRS, type ClusterOptions } from "./cluster-files.ts";
+import { shellQuote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
+import type { ClusterDirectory, Machine } from "./directory/index.ts";
 import type { ExistingCluster } from "./existing-cluster.ts";
 
 export interface Paths {
@@ -40,53 +40,82 @@ const directoryOption = (root: string): string =>
 export function installCommand(host: string, configDir: string): string {
   // Two shells read the word: the local one, and the one that ssh starts.
   const option = ` -config-dir=${shellWord(shellWord(configDir))}`;
-  return `ssh ${host} rollcall secure install${USUAL_CONFIG_DIRS.has(configDir) ? "" : option}`;
+  const sudo = /^(?!(ssh:\/\/)?root@).*@/.test(host) ? " sudo" : "";
+  return `ssh ${host.includes("[") ? shellQuote(host) : host}${sudo} rollcall secure install${USUAL_CONFIG_DIRS.has(configDir) ? "" : option}`;
 }
 
-/** The directory of the cluster, and the configuration directory on its machines. */
-type Directories = Readonly<Record<"root" | "configDir", string>>;
+/**
+ * Returns what the operator still has to do after a change of the directory.
+ *
+ * @param machines those whose files have changed most
+ * @param needsTokens whether their tokens, or their cluster, do not exist yet
+ */
+export function describeNextSteps(
+  directory: ClusterDirectory,
+  machines: readonly Machine[],
+  needsTokens = false,
+): string {
+  const { root, configDir, isUpgraded, directories } = directory;
+  const option = directoryOption(root);
+  const installs = machines.map(
+    ({ name, ssh }) =>
+      `       rollcall secure export${option} ${name} | ${installCommand(ssh || "HOST", configDir)}\n`,
+  );
+  const tokens = needsTokens ? `       rollcall secure create-tokens${option}\n` : "";
+  const byHand = `install the files as root, and start or reload the agents:\n${installs.join("")}${tokens}`;
+  if (!isUpgraded) {
+    const advice = directories.some(({ isServer }) => isServer)
+      ? `An earlier version created ${root}. To keep all agents' join addresses current, and to use\nrollcall secure push, convert it:\n       rollcall secure upgrade${option}\n`
+      : "";
+    return `\nNext, ${byHand}${advice}`;
+  }
 
-/** Returns the line with the command that installs a subdirectory on a machine. */
-export const describeInstall = (
-  { root, configDir }: Directories,
-  name: string,
-  host: string,
-): string =>
-  `       rollcall secure export${directoryOption(root)} ${name} | ${installCommand(host, configDir)}\n`;
+  const push = `       rollcall secure push${option}\n`;
+  const unreachable = machines.filter(({ ssh }) => ssh === "");
+  const destinations = unreachable.map(
+    ({ node, datacenter }) =>
+      `       rollcall secure add-client${option}${datacenter === directory.primary ? "" : ` -datacenter=${datacenter}`} -ssh=USER@HOST ${node}\n`,
+  );
+  const alternative = machines.length === 0 ? "" : `If you deploy with another tool, ${byHand}`;
+  return `\nNext, update the machines:\n${destinations.join("")}${push}${alternative}`;
+}
 
-export function describeNewCluster(cluster: Paths & ClusterOptions): string {
-  const { output, configDir, dataDir, servers, backups } = cluster;
+export function describeNewCluster(directory: ClusterDirectory, backups: string): string {
+  const { root, machines } = directory;
   const backupAdvice = backups.startsWith("s3://")
     ? "Give each server access to the bucket"
     : "Copy the backups to another machine regularly, unless they're on a shared disk";
-  const installs = servers.map((server, at) =>
-    describeInstall({ root: output, configDir }, `server-${at + 1}`, server),
-  );
-  return `Wrote the files for a cluster with ${countServers(servers)} to ${output}. They contain secrets,
+  return `Wrote the files for a cluster with ${countServers(machines)} to ${root}. They contain secrets,
 so only you can read them.
+${describeNextSteps(directory, machines, true)}
+Afterward:
+  - Point the CLI at the cluster:
+       . ${shellWord(root)}/operator/environment.sh
+  - Add each client, and push again:
+       rollcall secure add-client${directoryOption(root)} -ssh=USER@HOST NAME
+  - To open the web UI, start this tunnel and go to http://localhost:8500/ui/:
+       ssh -N -L 8500:127.0.0.1:8500 ${machines[0]?.ssh}
+  - The servers save an encrypted backup every hour to ${backups}.
+    ${backupAdvice} (docs/operate/backups.md).
+  - Scrape the metrics with Prometheus and load the alerts (docs/operate/monitoring.md).
+  - Move ${root}/authority to secure offline storage. It can sign server certificates
+    and decrypt the backups. You need it to add a server or a datacenter.
+`;
+}
 
-Next steps:
-
-  1. Install the files in ${configDir} on each server, as root:
-${installs.join("")}  2. Start the servers with their systemd unit, or with this command:
-       rollcall agent -config-dir=${configDir}
-  3. Create the server and DNS tokens. The command waits for a leader:
-       rollcall secure create-tokens${directoryOption(output)}
-     Then point the CLI at the cluster:
-       . ${output}/operator/environment.sh
-  4. Add each client. This command creates its token and prints the next steps:
-       rollcall secure add-client${directoryOption(output)} NAME
-  5. The servers save a backup every hour to ${backups}.
-     ${backupAdvice} (docs/operate/backups.md).
-  6. Scrape the metrics with Prometheus and load the alerts (docs/operate/monitoring.md).
-
-To open the web UI, start this tunnel and go to http://localhost:8500/ui/:
-       ssh -N -L 8500:127.0.0.1:8500 ${servers[0]}
-
-Each agent writes an audit log to ${dataDir}/audit. When no server
-responds, it accepts the agent_recovery token from its configuration.
-
-${describeAuthority(output)}`;
+export function describeUpgrade({ root, machines, record }: ClusterDirectory): string {
+  const option = directoryOption(root);
+  const destinations = machines
+    .filter(({ ssh }) => ssh === "")
+    .map(({ name }) => `       rollcall secure upgrade${option} -ssh=${name}=USER@HOST\n`);
+  const sharedKey = `Once every client runs with its own key, revoke the shared one, and export again:
+       rollcall secure upgrade${option} -revoke-shared-key
+`;
+  return `
+Next, update the machines. Rollcall 3.0.0 can't read the new files, so pass the new release:
+${destinations.join("")}       rollcall secure push${option} -release=DIRECTORY
+If you deploy with another tool, upgrade Rollcall on each machine, and then install its export.
+${record.sharedKeys.length > 0 ? sharedKey : ""}`;
 }
 
 export function describeEncryption(
@@ -134,121 +163,24 @@ ${describeAccess(configDir)}     Switch the CLI to its new certificate:
 ${describeAuthority(output)}`;
 }
 
-export const describeRenewal = (directories: Directories): string => `
-Install each tls directory on its machines, as in these examples. Agents load the
-certificates within 10 seconds, without a restart.
-${describeInstall(directories, "server-1/tls", "HOST")}${describeInstall(directories, "client/tls", "HOST")}`;
-
-interface NewServer extends Directories {
-  readonly address: string;
-  readonly added: AgentDirectory;
-  /** The server whose configuration was copied. */
-  readonly template: AgentDirectory;
-}
-
-export function describeNewServer({
-  root,
-  configDir,
-  address,
-  added,
-  template,
-}: NewServer): string {
-  const missingConfig = `     These files contain no tokens or gossip key because the cluster predates
-     this directory. First copy a running server's configuration, delete
-     bootstrap and bootstrap_expect, and change the name and addresses.
-`;
-  const bootstrap = `  4. Delete bootstrap_expect from ${template.path}/agent.hcl and its installed copy.
-     Otherwise, that server will start a second cluster if it loses its data.
-`;
-  return `Wrote ${added.path} for ${address}, using the settings from ${template.path}.
-The files contain secrets, so only you can read them.
-
-Next steps:
-
-  1. Install the files on the server, as root:
-${describeInstall({ root, configDir }, added.name, address)}${added.files.has("agent.hcl") ? "" : missingConfig}  2. Start the server with an empty data directory. It becomes a voter in about 10 seconds:
-       rollcall operator raft list-peers
-  3. Add ${address} to retry_join on the other agents. No restart is needed.
-     Other datacenters and automatically provisioned machines need the address too
-     (docs/runbooks/servers.md#update-the-addresses).
-${template.setting("bootstrap_expect") === "1" ? bootstrap : ""}`;
-}
-
-interface NewClient extends Directories {
-  /** The name of its directory within `root`. */
-  readonly name: string;
-  /** Whether an earlier run of the command has completed the directory. */
-  readonly isRepeated: boolean;
-}
-
-export function describeNewClient({ root, configDir, name, isRepeated }: NewClient): string {
-  const result = isRepeated
-    ? `${root}/${name} and its token already exist. Use them on only one machine.`
-    : `Wrote ${root}/${name} with a token that can only write to this node.`;
-  return `${result}
-
-Next steps:
-
-  1. Install the files on the machine, as root:
-${describeInstall({ root, configDir }, name, "HOST")}  2. Start the agent, or reload it if it's already running.
-`;
-}
-
-interface NewDatacenter extends Directories {
-  readonly name: string;
-  readonly servers: readonly string[];
-}
-
-export function describeNewDatacenter({ root, configDir, name, servers }: NewDatacenter): string {
-  const installs = servers.map((server, at) =>
-    describeInstall({ root, configDir }, `${name}-server-${at + 1}`, server),
-  );
-  return `Wrote the files for datacenter ${name} with ${countServers(servers)} to ${root}.
-They use the rollcall secure init defaults and don't include any settings you've added.
-
-Next steps:
-
-  1. Open ports 8300 (TCP) and 8302 (TCP and UDP) between the servers in all
-     datacenters.
-  2. Install the files on each server, as root:
-${installs.join("")}  3. Start the servers and check that they have joined:
-       rollcall status -datacenter=${name}
-  4. Add each client:
-       rollcall secure add-client${directoryOption(root)} -datacenter=${name} NAME
-`;
-}
-
-/** @param servers whose files contain the management token */
+/** @param names of the servers whose files contain the management token */
 export function describeNewManagementToken(
-  { root, configDir }: Directories,
-  servers: readonly AgentDirectory[],
+  directory: ClusterDirectory,
+  names: readonly string[],
 ): string {
-  const installs = servers.map(({ name, setting }) => {
-    const address = setting("bind_addr");
-    return describeInstall(
-      { root, configDir },
-      name,
-      address === "" || address === "0.0.0.0" ? "HOST" : address,
-    );
-  });
-  const install = `  2. Install the files on each server, as root. Until then, servers that lose their
-     data will accept the old token again. Restart servers that still run Consul.
-${installs.join("")}`;
-  return `Replaced the management token in the cluster and in ${root}.
-
-Next steps:
-
-  1. Load the new token into your shell and share the file with the other operators:
-       . ${root}/operator/environment.sh
-${servers.length === 0 ? "" : install}`;
+  const servers = directory.machines.filter(({ name }) => names.includes(name));
+  return `Replaced the management token in the cluster and in ${directory.root}.
+Load it into your shell, and share the file with the other operators:
+       . ${shellWord(directory.root)}/operator/environment.sh
+Servers that lose their data accept the old token until they have the new files.
+${describeNextSteps(directory, servers)}`;
 }
 
 const describeAuthority = (output: string): string =>
   `Then move ${output}/authority to secure offline storage. Its key can
-sign server certificates. You need it to add a server or a datacenter, and
-to renew the certificates before they expire. Keep the other files too, because
-all rollcall secure commands read them.
+sign server certificates. You need it to add a server. Keep the other files too,
+because all rollcall secure commands read them.
 `;
 
-const countServers = ({ length }: readonly unknown[]): string =>
+export const countServers = ({ length }: readonly unknown[]): string =>
   `${length} server${length === 1 ? "" : "s"}`;

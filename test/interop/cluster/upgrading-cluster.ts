@@ -1,5 +1,5 @@
 /** Three servers and a client agent with the files of `secure init`, whose programs change. */
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { send, TOKEN } from "../consul-1.16/move-workload.ts";
 import { createDirectory, eventually, nextAddress, Program } from "../harness/index.ts";
@@ -46,15 +46,15 @@ export class UpgradingCluster implements AsyncDisposable {
       );
       const node = address === CLIENT ? `bind_addr = "${address}"` : "";
       writeFileSync(join(own, "test.hcl"), `client_addr = "${address}" ${node} ${SETTINGS}`);
-      this.start(address, command);
+      if (address !== CLIENT) this.start(address, command);
     }
-    await this.waitUntilHealthy();
     const script = `PATH="$1:$PATH"; . "$2/operator/environment.sh"
       rollcall secure create-tokens -directory="$2"
       rollcall secure add-client app-1 "$2"`;
     await runOrThrow(["sh", "-ec", script, "-", dirname(command), output]);
-    copyFileSync(join(output, "nodes/app-1/node.hcl"), join(this.#configDir(CLIENT), "node.hcl"));
-    await send(CLIENT, "PUT", "/v1/agent/reload");
+    cpSync(join(output, "nodes/app-1"), this.#configDir(CLIENT), { recursive: true });
+    this.start(CLIENT, command);
+    await this.waitUntilHealthy();
   }
 
   dataDir(address: string): string {
@@ -68,9 +68,7 @@ export class UpgradingCluster implements AsyncDisposable {
 
   start(address: string, command: string): void {
     const config = `-config-dir=${this.#configDir(address)}`;
-    // The client starts before `secure add-client`, which refuses a name that is in its files.
-    const name = address === CLIENT ? ["-node=app-1"] : [];
-    const program = new Program([command, "agent", config, ...name, "-retry-interval=1s"]);
+    const program = new Program([command, "agent", config, "-retry-interval=1s"]);
     this.#running.set(address, program);
     this.programs.push(program);
   }

@@ -38,7 +38,7 @@ test("a client starts while the servers are down, and joins with the address tha
     code: 0,
   });
   const install = async (host: Host, files: string): Promise<void> => {
-    const script = `mount -t tmpfs tmpfs /mnt; mkdir /mnt/config; cd "$0"; cp -r ${files} /mnt/config`;
+    const script = `mount -t tmpfs tmpfs /mnt; mkdir /mnt/config; cd "$0"; for one in ${files}; do cp -r $one /mnt/config; done`;
     expect(await host.run(["sh", "-ec", script, secure])).toMatchObject({ code: 0 });
   };
   const operate = (script: string) =>

@@ -74,7 +74,7 @@ export class SecureMachine implements AsyncDisposable {
       );
     }
     const script = `rollcall secure create-tokens
-      rollcall secure add-client client; cp secure/nodes/client/node.hcl secure/client`;
+      rollcall secure add-client client; cp -r secure/nodes/client/* secure/client`;
     await this.succeed("sh", "-ec", script);
     this.#startAgent("client", "127.0.0.1", "");
     await this.until("the client is in the catalog", () => this.api("catalog/node/client"));

@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { readAgentDirectories } from "../../../src/cli/secure/agent-directories.ts";
+import { readDirectory } from "../../../src/cli/secure/directory/index.ts";
 import { tokensOf } from "../../../src/cli/secure/agent-tokens.ts";
 import { initCluster } from "../../../src/cli/secure/testkit.ts";
 import { loadConfigFiles, type RuntimeConfig } from "../../../src/config/index.ts";
@@ -215,8 +215,8 @@ test("each sentence of the checklist has a check, or a reason", () => {
 });
 
 /** Describes the tokens of `secure create-tokens` with the flags that the chart's script uses. */
-async function describeTokens(disk: Parameters<typeof readAgentDirectories>[0]): Promise<string> {
-  const tokens = (await readAgentDirectories(disk, "secure")).flatMap(tokensOf);
+async function describeTokens(disk: Parameters<typeof readDirectory>[0]): Promise<string> {
+  const tokens = (await readDirectory(disk, "secure")).directories.flatMap(tokensOf);
   const lines = tokens.flatMap(({ token, policy }) => [
     ...(policy ? [`-policy-name=${policy.Name} -rules='${policy.Rules}'`] : []),
     ...(token.NodeIdentities ?? []).map(

@@ -58,6 +58,13 @@ function defineTests(first: Implementation): void {
     output = join(root, "secure");
     const written = await run([ROLLCALL, "secure", "init", `-output=${output}`, ...SERVERS]);
     expect(written).toMatchObject({ code: 0, stderr: "" });
+    if (first !== "rollcall") {
+      // Consul cannot create a cluster on request.
+      writeFileSync(join(output, "cluster.json"), JSON.stringify({ format: 1, created: ["dc1"] }));
+      for (const n of [1, 2, 3]) {
+        writeFileSync(join(output, `server-${n}/bootstrap.hcl`), "bootstrap_expect = 3");
+      }
+    }
     servers = SERVERS.map((address, at) =>
       startAgent(at === 0 ? first : "rollcall", `server-${at + 1}`, address),
     );
@@ -80,6 +87,8 @@ function defineTests(first: Implementation): void {
   });
 
   test("the servers elect a leader, and the tokens let all agents register themselves", async () => {
+    const createTokens = [ROLLCALL, "secure", "create-tokens", `-directory=${output}`];
+    expect(await operate(...createTokens)).toMatchObject({ code: 0 });
     await eventually(
       "a server logs its election",
       async () => servers.some((server) => server.output.includes("cluster leadership acquired")),
@@ -90,8 +99,8 @@ function defineTests(first: Implementation): void {
       () => operate(ROLLCALL, "operator", "raft", "list-peers"),
       ({ stdout }) => /leader/.test(stdout) && stdout.match(/ true /g)?.length === 3,
     );
-    const script = `PATH="$1:$PATH"; rollcall secure create-tokens -directory="$0"
-    rollcall secure add-client client "$0"; cp "$0"/nodes/client/node.hcl "$0"/client`;
+    const script = `PATH="$1:$PATH"
+    rollcall secure add-client client "$0"; cp -r "$0"/nodes/client/* "$0"/client`;
     const created = await operate("sh", "-ec", script, output, dirname(ROLLCALL));
     expect(created, created.stderr).toMatchObject({ code: 0 });
     startAgent("rollcall", "client", CLIENT);

@@ -84,17 +84,13 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("platform/saved-file", 2, APPS, "run-*.json", "upstreams/db-*.json", "upstreams/*.query-*.json"),
 
   // The files of `secure` and `tls`.
-  stored("cli/secure/cluster-files", 1, SECURE, "authority/*.pem", "operator/*.pem", "operator/environment.sh",
-    "{server-*,client}/agent.hcl", "tls/*.pem"),
-  stored("cli/secure/directory/change-directory", 3, SECURE, "*nodes/*/node.hcl"),
-  stored("cli/secure/add-datacenter", 1, SECURE, "dc2-*/agent.hcl", "server-*/join-*.hcl"),
+  stored("cli/secure/directory/change-directory", 3, SECURE, "authority/*.pem", "operator/*.pem",
+    "operator/environment.sh", "{server-*,client}/agent.hcl", "tls/*.pem", "*nodes/*/node.hcl", "dc2-*/agent.hcl",
+    "server-*/join-*.hcl", "auto-config/agent.hcl", "auto-config/signing-key.pem", "auto-config.hcl"),
   stored("cli/secure/add-service", 1, SECURE, "*.token"),
-  stored("cli/secure/agent-tokens", 1, SECURE, "operator/created-tokens"),
-  stored("cli/secure/enable-auto-config", 3, SECURE, "auto-config/agent.hcl", "auto-config/signing-key.pem",
-    "auto-config.hcl"),
+  stored("cli/secure/create-record", 1, SECURE, "operator/created-tokens"),
   stored("cli/secure/management-token", 1, SECURE, "operator/replaced-tokens"),
   stored("cli/secure/replace-management-token", 3, SECURE, "operator/next-token"),
-  stored("cli/secure/renew", 2, AUTHORITIES, "existing/**/certificate.pem"),
   stored("cli/secure/install", 2, CLIENTS, "web-1.d/*"),
   stored("cli/tls/certificate-files", 2, AUTHORITIES, "consul-agent-ca{,-key}.pem"),
 

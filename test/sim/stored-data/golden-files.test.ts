@@ -42,11 +42,20 @@ const withoutRollback = (step: Step): Step =>
     ? { ...step, stdout: step.stdout.replace(/\n1\n.*/s, "\n") }
     : step;
 
+/** The JSON document of `secure export` may gain fields at its end. */
+const withOpenEnd = (step: Step): Step =>
+  step.kind === "command" && step.args.includes("export") && step.stdout !== undefined
+    ? { ...step, stdout: step.stdout.replace(/\}\n$/, "") }
+    : step;
+
 const isOfKind = (path: string, pattern: string): boolean => matchesGlob(path, `**/${pattern}`);
 
 test.each(listGoldenFiles())("the files of %s open whole, and without a warning", async (name) => {
   const golden = readGoldenFile(name);
-  await using replay = new Replay({ ...golden, steps: golden.steps.map(withoutRollback) });
+  await using replay = new Replay({
+    ...golden,
+    steps: golden.steps.map(withoutRollback).map(withOpenEnd),
+  });
   await replay.run();
 
   const required = REQUIRED_WARNINGS[name];

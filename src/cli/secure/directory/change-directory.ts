@@ -6,12 +6,13 @@ import { basename, dirname } from "node:path";
 import { messageOf } from "../../../errors/index.ts";
 import { makeParentDirectory, pause, type Disk, type Platform } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
-import { addressLine, requireEmptyDirectory } from "../cluster-files.ts";
+import { addressLine } from "../cluster-files.ts";
 import { AWAITS_TOKENS } from "./agent-directory.ts";
 import {
   prefixOf,
   readDirectory,
   serversOf,
+  UNFINISHED,
   type ClusterDirectory,
   type Machine,
   type Person,
@@ -22,6 +23,7 @@ import { readOptionalFile } from "./read-files.ts";
 
 type DiskAndClock = Pick<Platform, "disk" | "clock">;
 
+const LOCK = ".lock";
 const LOCK_WAIT_MS = 60_000;
 const LOCK_RETRY_MS = 100;
 
@@ -39,6 +41,12 @@ export async function changeDirectory<T>(
   change: (directory: ClusterDirectory) => Promise<T>,
 ): Promise<T> {
   const { disk } = platform;
+  if (((await disk.list(root)) ?? []).length === 0) {
+    throw new Failure(
+      `${root} is missing or empty. Set -directory to the directory created by rollcall secure init.`,
+    );
+  }
+
   await using _ = await lock(platform, root);
   const before = await readDirectory(disk, root);
   for (const path of before.leftovers) await removeTree(disk, path);
@@ -47,17 +55,44 @@ export async function changeDirectory<T>(
   return result;
 }
 
-async function lock({ disk, clock }: DiskAndClock, root: string): Promise<AsyncDisposable> {
-  if (((await disk.list(root)) ?? []).length === 0) {
-    throw new Failure(
-      `${root} is missing or empty. Set -directory to the directory created by rollcall secure init.`,
-    );
+/**
+ * Writes the directory of a new cluster. It can be a mount point, so it cannot be renamed into
+ * place. Instead, a marker makes other commands refuse it, and lets this function start again.
+ *
+ * @throws {Failure} unless the directory is new, empty or unfinished
+ */
+export async function createDirectory(
+  platform: DiskAndClock,
+  root: string,
+  files: ReadonlyMap<string, string>,
+): Promise<void> {
+  const { disk } = platform;
+  const requireUnused = async (): Promise<readonly string[]> => {
+    const names = ((await disk.list(root)) ?? []).map(({ name }) => name);
+    const isEmpty = names.every((name) => name === LOCK || name.startsWith(UNFINISHED));
+    if (isEmpty || names.includes(UNFINISHED)) return names;
+    throw new Failure(`Directory ${root} is not empty. Nothing was written.`);
+  };
+  await requireUnused();
+  await makeParentDirectory(disk, `${root}/${UNFINISHED}`);
+  await using _ = await lock(platform, root);
+  const earlier = await requireUnused();
+
+  await writeFile(disk, `${root}/${UNFINISHED}`, "");
+  for (const name of earlier.filter((one) => /^(authority|server-.+)$/.test(one))) {
+    await removeTree(disk, `${root}/${name}`);
   }
-  await disk.makeDirectory(`${root}/.lock`);
+  for (const [path, text] of files) await writeFile(disk, `${root}/${path}`, text);
+  await disk.remove(`${root}/${UNFINISHED}`);
+  await writeDerivedFiles(disk, await readDirectory(disk, root));
+}
+
+async function lock({ disk, clock }: DiskAndClock, root: string): Promise<AsyncDisposable> {
+  await disk.makeDirectory(`${root}/${LOCK}`);
   const endMs = clock.now() + LOCK_WAIT_MS;
   for (;;) {
     try {
-      return await disk.lock(`${root}/.lock`, () => {});
+      return await disk.lock(`${root}/${LOCK}`, () => {});
     } catch (error) {
       const [, holder] = /is in use by (.+)\. Stop it/.exec(messageOf(error)) ?? [];
       if (holder === undefined) throw error;
@@ -84,6 +119,37 @@ export const updateRecord = (
   change: RecordChange,
 ): Promise<void> => changeDirectory(platform, root, () => writeRecord(platform.disk, root, change));
 
+/**
+ * Records the SSH destinations of machines. Call it before their directories are added, so that no
+ * push uses the default instead.
+ *
+ * @param given by the path of each directory. Without one, an existing machine keeps its own.
+ * @throws {Failure} if two machines would have the same destination
+ */
+export async function recordSsh(
+  disk: Disk,
+  { root, machines }: ClusterDirectory,
+  given: ReadonlyMap<string, string | undefined>,
+): Promise<void> {
+  const all = new Map(machines.map(({ name, ssh }) => [name, ssh]));
+  for (const [name, ssh] of given) if (ssh !== undefined) all.set(name, ssh);
+  for (const [name, ssh] of given) {
+    const [other] = [...all].find((entry) => entry[0] !== name && entry[1] === ssh) ?? [];
+    if (other === undefined) continue;
+    throw new Failure(`${root}/${other} already uses the SSH destination ${ssh}.`);
+  }
+
+  await writeRecord(disk, root, (record) => {
+    let { ssh } = record;
+    for (const [name, destination] of given) {
+      if (destination !== undefined) ssh = { ...ssh, [name]: destination };
+      // An interrupted command, or a directory that was deleted by hand, can leave an entry.
+      else if (!all.has(name)) ssh = without(ssh, name);
+    }
+    return { ssh };
+  });
+}
+
 /** Revokes the keys that clients shared. Apply it once every client runs with its own key. */
 export const revokeSharedKeys: RecordChange = ({ sharedKeys, revokedKeys }) => ({
   sharedKeys: [],
@@ -108,7 +174,9 @@ export async function addDirectory(
   path: string,
   files: ReadonlyMap<string, string>,
 ): Promise<void> {
-  await requireEmptyDirectory(disk, path);
+  if (((await disk.list(path)) ?? []).length > 0) {
+    throw new Failure(`Directory ${path} is not empty. Nothing was written.`);
+  }
   const unfinished = hiddenPathOf(path);
   await deleteFiles(disk, unfinished);
   for (const [name, text] of files) await writeFile(disk, `${unfinished}/${name}`, text);
@@ -138,15 +206,21 @@ export async function removeHolder(
   const { name, role, path, token } = holder;
   const { node = "", datacenter = "", address = "", ssh = "" } = role === "person" ? {} : holder;
   await writeRecord(disk, root, (record) => {
-    const { [name]: formerKeys = [], ...otherKeys } = record.formerKeys;
-    const { [name]: _, ...otherSsh } = record.ssh;
-    const all = [...new Set([...formerKeys, ...keys])];
+    const all = [...new Set([...(record.formerKeys[name] ?? []), ...keys])];
     const tokens = token === "" ? [] : [token];
     const entry = { name, role, node, datacenter, address, ssh, keys: all, tokens };
-    return { removed: [...record.removed, entry], formerKeys: otherKeys, ssh: otherSsh };
+    return {
+      removed: [...record.removed, entry],
+      formerKeys: without(record.formerKeys, name),
+      installedKeys: without(record.installedKeys, name),
+      ssh: without(record.ssh, name),
+    };
   });
   await removeTree(disk, path);
 }
+
+const without = <T>(values: Readonly<Record<string, T>>, name: string): Record<string, T> =>
+  Object.fromEntries(Object.entries(values).filter(([key]) => key !== name));
 
 const hiddenPathOf = (path: string): string => `${dirname(path)}/.${basename(path)}.tmp`;
 
@@ -171,7 +245,7 @@ async function deleteFiles(disk: Disk, path: string): Promise<void> {
  * Updates the files that follow from the others. `filesOf` does not read the copies of
  * `DERIVED_FILE`, which serve those who copy or mount a subdirectory.
  */
-async function writeDerivedFiles(disk: Disk, directory: ClusterDirectory): Promise<void> {
+export async function writeDerivedFiles(disk: Disk, directory: ClusterDirectory): Promise<void> {
   const { root, primary, datacenters, people, directories } = directory;
   if (!directory.isUpgraded) return;
   for (const datacenter of datacenters) {

@@ -58,20 +58,26 @@ export interface ClusterDirectory {
   readonly record: ClusterRecord;
 }
 
+/** The name of an empty file that exists until `secure init` has written all others. */
+export const UNFINISHED = ".unfinished";
+
 /**
  * Reads the cluster's directory. A missing one has no machines.
  *
  * @throws {Failure} if a file is invalid
  */
 export async function readDirectory(disk: Disk, root: string): Promise<ClusterDirectory> {
+  if ((await disk.read(`${root}/${UNFINISHED}`)) !== undefined) {
+    throw new Failure(`rollcall secure init did not finish writing ${root}. Run it again.`);
+  }
   const record = await readRecord(disk, root);
   const shared: AgentDirectory[] = [];
   const holders: (Machine | Person)[] = [];
   for (const name of sortByNumber(await listDirectories(disk, root))) {
     if (name === "authority" || name === "operator" || name === "users") continue;
     const directory = await readAgentDirectory(disk, root, name);
-    const address = await readServerAddress(disk, directory);
-    if (address !== undefined) holders.push(toMachine(directory, address, record));
+    const server = await readServer(disk, directory, record);
+    if (server !== undefined) holders.push(server);
     else if (/^(.+-)?nodes$/.test(name)) {
       holders.push(...(await readClients(disk, root, name, record)));
     } else if (directory.files.size > 0) shared.push(directory);
@@ -111,20 +117,32 @@ function sortByNumber(names: readonly string[]): readonly string[] {
   return names.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
 }
 
-/** Returns the address of the server whose directory this is, or undefined if it is no server's. */
-async function readServerAddress(
+/**
+ * Returns the server whose directory this is, if any. Those of `secure init -existing` have no
+ * configuration, so the certificate has the last word.
+ */
+async function readServer(
   disk: Disk,
-  { path, isServer, setting }: AgentDirectory,
-): Promise<string | undefined> {
-  if (!isServer || setting("node_name") === "") return undefined;
-  const pem = await readOptionalFile(disk, `${path}/tls/certificate.pem`);
-  const [names] = parseCertificates(pem).map(ownNamesOf);
-  const bound = setting("bind_addr");
+  directory: AgentDirectory,
+  record: ClusterRecord,
+): Promise<Machine | undefined> {
+  const { name, path, isServer, setting } = directory;
+  const [certificate] = parseCertificates(
+    await readOptionalFile(disk, `${path}/tls/certificate.pem`),
+  );
+  const [, named] = /^CN=server\.([^.]+)\./m.exec(certificate?.subject ?? "") ?? [];
+  if (named === undefined && (!isServer || setting("node_name") === "")) return undefined;
+
+  const names = certificate && ownNamesOf(certificate);
   const [own] = [...(names?.ipAddresses ?? []), ...(names?.dnsNames ?? [])];
-  if (own !== undefined) return canonicalAddress(own);
-  if (bound !== "0.0.0.0" && bound !== "") return bound;
-  if (names !== undefined) return "localhost";
-  throw new Failure(`${path}/tls/certificate.pem is missing or damaged. Restore it from a copy.`);
+  // Every certificate has the loopback names, so they do not count as its own.
+  const bound = setting("bind_addr").replace(/^(0\.0\.0\.0)?$/, names ? "localhost" : "");
+  if (own === undefined && bound === "") {
+    throw new Failure(`${path}/tls/certificate.pem is missing or damaged. Restore it from a copy.`);
+  }
+  const datacenter = directory.datacenter || (named ?? "").toLowerCase();
+  const machine = toMachine({ ...directory, datacenter }, canonicalAddress(own ?? bound), record);
+  return { ...machine, node: machine.node || name.replace(/^server-/, "") };
 }
 
 async function readClients(
@@ -197,5 +215,19 @@ export function requireUpgraded({ root, isUpgraded, directories }: ClusterDirect
     directories.some(({ isServer }) => isServer)
       ? `${root} was created by an earlier version. Convert it with rollcall secure upgrade.`
       : `${root} contains no server configuration. Set -directory to the directory created by rollcall secure init.`,
+  );
+}
+
+/**
+ * Checks that all agents have the same gossip key.
+ *
+ * @throws {Failure} if a rotation of the key has changed only some of the files
+ */
+export function requireOneGossipKey({ directories }: ClusterDirectory): void {
+  const [first, ...others] = directories.filter(({ setting }) => setting("encrypt") !== "");
+  const other = others.find(({ setting }) => setting("encrypt") !== first?.setting("encrypt"));
+  if (first === undefined || other === undefined) return;
+  throw new Failure(
+    `${first.path} and ${other.path} have different encrypt values. Use the key shown by rollcall keyring -list-primary in all files.`,
   );
 }

@@ -37,6 +37,8 @@ export interface ClusterRecord {
   readonly ssh: Readonly<Record<string, string>>;
   /** The IDs of the public keys that were replaced, by the path of their holder's directory. */
   readonly formerKeys: Readonly<Record<string, readonly string[]>>;
+  /** The IDs of the public keys in the TLS files that a push last installed, by the same path. */
+  readonly installedKeys: Readonly<Record<string, readonly string[]>>;
   readonly removed: readonly RemovedName[];
   /** The IDs of the keys that clients shared before `secure upgrade`, until these are revoked. */
   readonly sharedKeys: readonly string[];
@@ -52,6 +54,7 @@ const decode = jsonDecoder(
     pushes: texts,
     ssh: map(text()),
     formerKeys: map(texts),
+    installedKeys: map(texts),
     removed: list(
       struct("RemovedName", {
         name: text(),
@@ -86,13 +89,13 @@ export async function readRecord(disk: Disk, root: string): Promise<ClusterRecor
   try {
     const stored = decode(bytes === undefined ? "{}" : new TextDecoder().decode(bytes));
     if (stored.format > CURRENT_FORMAT) throw new Failure("a later version of Rollcall wrote it");
-    const formerKeys = Object.entries(stored.formerKeys ?? {});
     return {
       format: stored.format,
       created: stored.created ?? [],
       pushes: stored.pushes ?? [],
       ssh: { ...stored.ssh },
-      formerKeys: Object.fromEntries(formerKeys.map(([name, keys]) => [name, keys ?? []])),
+      formerKeys: withoutNulls(stored.formerKeys),
+      installedKeys: withoutNulls(stored.installedKeys),
       removed: (stored.removed ?? []).map((one) => ({
         ...one,
         keys: one.keys ?? [],
@@ -105,6 +108,11 @@ export async function readRecord(disk: Disk, root: string): Promise<ClusterRecor
     throw new Failure(`Error reading ${path}: ${messageOf(error)}`);
   }
 }
+
+const withoutNulls = (
+  lists: Readonly<Record<string, readonly string[] | null>> | null,
+): ClusterRecord["formerKeys"] =>
+  Object.fromEntries(Object.entries(lists ?? {}).map(([name, keys]) => [name, keys ?? []]));
 
 /** Returns the IDs of all public keys that agents must refuse, sorted. */
 export const revokedKeysOf = ({ removed, revokedKeys }: ClusterRecord): readonly string[] =>

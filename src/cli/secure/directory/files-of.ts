@@ -1,10 +1,12 @@
 /** Collects the files that one machine needs. */
 import { isUtf8 } from "node:buffer";
+import { createPrivateKey } from "node:crypto";
 import type { Disk } from "../../../platform/index.ts";
 import { Failure, readNamedFile } from "../../base/command.ts";
 import { SIGNING_KEY_FILE } from "../auto-config-files.ts";
 import { prefixOf, type ClusterDirectory, type Machine } from "./cluster-directory.ts";
 import { DERIVED_FILE, derivedConfig } from "./derived-files.ts";
+import { parseCertificates } from "./read-files.ts";
 
 /**
  * Returns the files of a machine, by their paths within its configuration directory. They come from
@@ -21,23 +23,39 @@ export async function filesOf(
   directory: ClusterDirectory,
   { name, role, datacenter }: Pick<Machine, "name" | "role" | "datacenter">,
 ): Promise<ReadonlyMap<string, string>> {
+  const files = new Map([
+    ...(await sharedFilesOf(disk, directory, role, datacenter)),
+    ...(await readTree(disk, `${directory.root}/${name}`)),
+  ]);
+  if (directory.isUpgraded) files.set(DERIVED_FILE, derivedConfig(directory, datacenter, role));
+  requireNoSigningKey(name, files);
+  requireMatchingKey(name, files);
+  return files;
+}
+
+/** Returns the files that all servers, or all clients, of a datacenter get. */
+export async function sharedFilesOf(
+  disk: Disk,
+  directory: ClusterDirectory,
+  role: Machine["role"],
+  datacenter: string,
+): Promise<ReadonlyMap<string, string>> {
   const { root, isUpgraded } = directory;
   const common = await readTree(disk, `${root}/${role}`);
-  if (role === "server" && common.has("agent.hcl")) {
-    throw new Failure(`Rename ${root}/server/agent.hcl: each server has a file with that name.`);
-  }
   if (role === "client" && prefixOf(directory, datacenter) !== "") {
-    // In 3.0.0, the whole directory belonged to the primary datacenter.
+    // Before an upgrade, the whole directory belongs to the primary datacenter.
     for (const path of common.keys()) if (!isUpgraded || isGenerated(path)) common.delete(path);
   }
-  const files = new Map([
-    ...common,
-    ...(await readTree(disk, `${root}/${datacenter}-${role}`)),
-    ...(await readTree(disk, `${root}/${name}`)),
-  ]);
-  if (isUpgraded) files.set(DERIVED_FILE, derivedConfig(directory, datacenter, role));
-  requireNoSigningKey(name, files);
-  return files;
+  const files = new Map([...common, ...(await readTree(disk, `${root}/${datacenter}-${role}`))]);
+
+  // The machine's file of that name would replace the operator's, without notice.
+  const [hidden] = (role === "server" ? ["agent.hcl", DERIVED_FILE] : ["node.hcl"]).filter((path) =>
+    files.has(path),
+  );
+  if (hidden === undefined || (!isUpgraded && role === "client")) return files;
+  throw new Failure(
+    `Rename ${hidden} in ${root}/${common.has(hidden) ? "" : `${datacenter}-`}${role}, because each ${role} has its own file with that name.`,
+  );
 }
 
 /** Returns whether the commands write this file of `client`, and not the operator. */
@@ -56,6 +74,19 @@ function requireNoSigningKey(name: string, files: ReadonlyMap<string, string>): 
       `The files for ${name} include ${SIGNING_KEY_FILE}, which must not be on any agent's machine. To export the files for an automatically provisioned machine, run rollcall secure issue-jwt NAME.`,
     );
   }
+}
+
+/** A key and its certificate are two files, so an interruption can replace only one of them. */
+function requireMatchingKey(name: string, files: ReadonlyMap<string, string>): void {
+  const [certificate] = parseCertificates(files.get("tls/certificate.pem") ?? "");
+  try {
+    if (certificate?.checkPrivateKey(createPrivateKey(files.get("tls/key.pem") ?? ""))) return;
+  } catch {
+    // The key is missing or damaged.
+  }
+  throw new Failure(
+    `${name} has no certificate with a matching key. If a command was interrupted, run it again. Otherwise, run rollcall secure renew.`,
+  );
 }
 
 /** Reads all files below a directory, except hidden ones and the temporary ones of editors. */

@@ -3,8 +3,10 @@
  *
  *     cluster.json    what the other files cannot say (cluster-record.ts)
  *     authority/      signs the certificates of servers; no agent gets it
+ *     intermediate-ca-key.pem     signs those of clients and people
  *     operator/       the certificate and the token for commands
  *     users/NAME/     the same for one person
+ *     server/         the files that all servers share, such as the key of the backups
  *     server-1/       the configuration, tokens and certificate of one server
  *     client/         the configuration that the clients of the primary datacenter share
  *     nodes/NAME/     the name, tokens and certificate of one of these clients

@@ -6,7 +6,7 @@ import {
   ownNamesOf,
   parseCertificates,
   readOptionalFile,
-} from "../cluster-directory.ts";
+} from "../directory/index.ts";
 
 /** The files of the `secure` commands that say which agent a machine runs. */
 const IDENTITY_FILES = ["agent.hcl", "node.hcl"];

@@ -521,6 +521,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Exports a JWT and a new machine's files for secure install",
     load: async () => (await import("./secure/issue-jwt.ts")).secureIssueJwt,
   },
+  "secure push": {
+    synopsis: "Installs, configures, upgrades or restores the machines over SSH",
+    load: async () => (await import("./secure/push/push.ts")).securePush,
+  },
   "secure renew": {
     synopsis: "Renews the certificates created by secure init",
     load: async () => (await import("./secure/renew.ts")).secureRenew,

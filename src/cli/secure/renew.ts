@@ -20,7 +20,7 @@ import {
   writeRecord,
   type ClusterDirectory,
 } from "./directory/index.ts";
-import { describeInstall } from "./steps.ts";
+import { describeNextSteps } from "./steps.ts";
 
 export const secureRenew: Command = {
   name: "secure renew",
@@ -78,11 +78,8 @@ async function renewAll(
     const names = [`${kind}.${datacenter}.${domain}`, ...addresses];
     return `Renewed ${path}: ${names.join(", ")}\n`;
   });
-  return `${lines.join("")}
-Next:
-  1. ${directory.isUpgraded ? "Run rollcall secure push, or install" : "Install"} each machine's certificate, as in:
-${describeInstall(directory, "server-1/tls", "HOST")}  2. Replace all copies of ${sharedFoldersOf(directory)} before they expire.
-`;
+  const steps = describeNextSteps(directory, directory.machines);
+  return `${lines.join("")}${steps}Then replace all copies of ${sharedFoldersOf(directory)} before they expire.\n`;
 }
 
 async function renewOperator(

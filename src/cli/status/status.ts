@@ -113,8 +113,7 @@ Usage: rollcall status [options]
     } else {
       const max = flags.bool("all") ? Infinity : SHOWN_PROBLEMS_MAX;
       const paint = painterFor(context, "stdout");
-      const topics =
-        formatCommonFailure(Topics) ?? Topics.flatMap((topic) => formatTopic(topic, max, paint));
+      const topics = formatTopics(Topics, paint, max);
       const note = Ignored.length === 0 ? "" : ` (ignoring ${Ignored.join(", ")})`;
       const verdict = `Status: ${paint(STYLES[Status], Status)}${note}`;
       const lines = [verdict, "", ...topics, ...formatServers(Servers)];
@@ -175,6 +174,11 @@ function ignoredNames(topics: readonly Topic[], values: readonly string[]): stri
   if (areAllKnown && ignored.length < names.length) return ignored;
   const choices = known.join(", ");
   throw new Failure(`-ignore takes some, but not all, of: ${choices}`, EXIT_CODES.unknown);
+}
+
+/** Returns the text for each topic, with its worst problems. */
+export function formatTopics(topics: readonly Topic[], paint: Paint, max = SHOWN_PROBLEMS_MAX) {
+  return formatCommonFailure(topics) ?? topics.flatMap((topic) => formatTopic(topic, max, paint));
 }
 
 /** Returns the reason once if all topics are unknown for it, as when no agent is running. */

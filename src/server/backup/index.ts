@@ -1,5 +1,12 @@
 /** Scheduled backups of the state, and their storage. */
-export { mostCompleteBackup, parseBackupName, type BackupName } from "./backup-name.ts";
+export { BackupCipher } from "./backup-cipher.ts";
+export {
+  backupName,
+  mostCompleteBackup,
+  parseBackupName,
+  serverTag,
+  type BackupName,
+} from "./backup-name.ts";
 export { ServerBackups } from "./server-backups.ts";
 export type { BackupStorage } from "./backup-storage.ts";
 export { decryptBackup } from "./decrypt-backup.ts";

@@ -22,3 +22,4 @@ export {
   readIntermediate,
   reissueAll,
 } from "./issuers.ts";
+export { recordInstalledKeys } from "./installed-keys.ts";

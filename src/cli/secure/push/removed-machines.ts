@@ -1,0 +1,127 @@
+/** Stops the agents of removed machines, and deletes their secrets. */
+import { messageOf, RollcallError } from "../../../errors/index.ts";
+import { deadlineSignal } from "../../../platform/index.ts";
+import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
+import { updateRecord, type ClusterDirectory, type RemovedName } from "../directory/index.ts";
+import { Executables } from "./executables.ts";
+import { formatParagraphs } from "./format-plan.ts";
+import { isLocked, type Push } from "./read-machines.ts";
+import { ServerGroup } from "./server-group.ts";
+import type { SshSession } from "./ssh-session.ts";
+import { mapConcurrently, SshSessions } from "./ssh-sessions.ts";
+
+const LEAVE_TIMEOUT_MS = 60_000;
+/** A dead server doesn't return within this time, but an election ends. */
+export const GUARD_TIMEOUT_MS = 25_000;
+
+type Former = Pick<RemovedName, "ssh" | "keys">;
+
+/** What is at a removed machine's destination. "gone" is another machine, or a wiped one. */
+export type Remains = Readonly<
+  { kind: "running" | "stopped" | "gone" } | { kind: "unreachable"; reason: string }
+>;
+
+export async function readRemains(push: Push, former: Former): Promise<Remains> {
+  try {
+    const session = await connect(push, former);
+    const state = await session?.call("read", { configDir: push.directory.configDir });
+    if (state === undefined || !former.keys.includes(state.keyId)) return { kind: "gone" };
+    return { kind: state.isRunning ? "running" : "stopped" };
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    return { kind: "unreachable", reason: error.message };
+  } finally {
+    await push.sessions.release(former.ssh);
+  }
+}
+
+/** Returns undefined if Rollcall isn't installed there. */
+async function connect(push: Push, { ssh }: Former): Promise<SshSession | undefined> {
+  const session = await push.sessions.open(ssh);
+  const facts = await session.readFacts();
+  if (facts.installed === undefined) return undefined;
+  await session.serve((await push.executables.helperFor(facts)).upload);
+  return session;
+}
+
+/** Stops the agent and disables its unit, if the machine still has one of the name's keys. */
+export async function retire(push: Push, former: Former, deletesFiles: boolean): Promise<void> {
+  const { configDir } = push.directory;
+  const session = await connect(push, former);
+  await session?.call("retire", { configDir, keyIds: former.keys, deletesFiles });
+  await push.sessions.release(former.ssh);
+}
+
+/** Deletes a stopped agent from the member list, which also takes a server out of Raft. */
+export async function prune(group: ServerGroup, node: string): Promise<void> {
+  if (!(await group.readMembers()).has(node)) return;
+  const api = await group.findApi();
+  const leaving = api.call("PUT /v1/agent/force-leave/:node", {
+    path: node,
+    query: { prune: "1" },
+  });
+  await prefixErrors(`Error removing ${node} from the member list`, leaving);
+}
+
+/** Records that later pushes needn't connect to a removed machine, whose address may be reused. */
+export function forgetDestination({ context, directory }: Push, done: RemovedName): Promise<void> {
+  const isDone = ({ name, keys }: RemovedName): boolean =>
+    name === done.name && keys.join() === done.keys.join();
+  return updateRecord(context.platform, directory.root, ({ removed }) => ({
+    removed: removed.map((one) => (isDone(one) ? { ...one, ssh: "" } : one)),
+  }));
+}
+
+/**
+ * Makes a server that is about to be removed leave its cluster, and disables its unit. A dead
+ * server is no obstacle. The caller then deletes the server from the member list.
+ *
+ * @param server may be removed from the directory already. Its `keys` identify its machine.
+ * @throws {Failure} if that would cost the quorum, or if a push is running
+ */
+export async function retireServer(
+  context: CommandContext,
+  directory: ClusterDirectory,
+  server: Former & Pick<RemovedName, "node" | "datacenter">,
+): Promise<void> {
+  const { node, ssh, datacenter } = server;
+  await using sessions = new SshSessions(context);
+  using group = await ServerGroup.open(context, directory, datacenter);
+  const push = { context, directory, sessions, executables: await Executables.open(context, "") };
+  const unreachable = new Map<string, string>();
+  await mapConcurrently(group.servers, (one) =>
+    sessions.hold(one.ssh).catch((error: unknown) => {
+      if (!(error instanceof Failure) || isLocked(error)) throw error;
+      unreachable.set(one.ssh, error.message);
+    }),
+  );
+
+  const { answering } = await group.observe();
+  const kind = answering.includes(node) ? "leave" : "stop";
+  const problem = await group.waitUntilSafe({ node, kind, running: [] }, GUARD_TIMEOUT_MS);
+  if (problem !== undefined) {
+    throw new Failure(`Can't stop ${node}: ${problem}. Nothing was changed.`);
+  }
+  if (kind === "leave") await leave(context, group, node);
+
+  try {
+    if (unreachable.has(ssh)) throw new Failure(unreachable.get(ssh) ?? "");
+    if (ssh !== "") await retire(push, server, false);
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    const text = `${error.message}\nIf the machine still exists, disable its agent.`;
+    context.stderr(`Warning for ${formatParagraphs([{ name: node, text }])}`);
+  }
+}
+
+async function leave(context: CommandContext, group: ServerGroup, node: string): Promise<void> {
+  using deadline = deadlineSignal(context.platform.clock, LEAVE_TIMEOUT_MS);
+  try {
+    await group.apiOf(node).call("PUT /v1/agent/leave", { signal: deadline.signal });
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+    // The agent can exit before it has answered.
+    if (!(await group.observe()).answering.includes(node)) return;
+    throw new Failure(`${node} could not leave the cluster: ${messageOf(error)}`);
+  }
+}

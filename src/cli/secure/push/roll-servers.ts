@@ -1,0 +1,66 @@
+/** Changes the servers of one datacenter, one at a time. */
+import { Failure } from "../../base/command.ts";
+import { changeMachine, onMachine, reconnect } from "./change-machine.ts";
+import { changesVersion, describeUnsafeStop, runningOf, type DatacenterPlan } from "./plan-push.ts";
+import { nextToRestart, type Stop } from "./quorum.ts";
+import { hasChanges, type Push, type Target } from "./read-machines.ts";
+import { prune, retire } from "./removed-machines.ts";
+
+/**
+ * Stops the removed servers, starts the stopped ones, reloads, and then restarts. A server that an
+ * earlier push has left stopped comes first, so a repeated mistake touches no other server.
+ *
+ * @throws {Failure} at the first server that fails, or whose stop would cost the quorum
+ */
+export async function rollServers(push: Push, plan: DatacenterPlan, pushId: string): Promise<void> {
+  const { group, servers, unselected, removals, isNew } = plan;
+  const running = new Set(runningOf(servers));
+  const pending = new Set(servers.filter(hasChanges));
+  const pendingWith = (...actions: readonly string[]) =>
+    [...pending].filter((target) => actions.includes(target.plan.action));
+
+  const guard = async (node: string, kind: Stop["kind"]): Promise<void> => {
+    const mayLackCluster = isNew || group.servers.length === 0;
+    if (mayLackCluster && (await group.observe()).voterCount === 0) return;
+    const problem = await group.waitUntilSafe({ node, kind, running: [...running] });
+    if (problem !== undefined) throw new Failure(describeUnsafeStop(node, problem));
+  };
+
+  const change = async (target: Target): Promise<void> => {
+    const { name, node } = target.machine;
+    const { hasLeader, caughtUp } = await group.observe();
+    // A reload that leaves a broken server broken is no failure, and must not block a revocation.
+    const mustWork = ["start", "restart"].includes(target.plan.action)
+      ? hasLeader
+      : caughtUp.includes(node);
+    const session = await onMachine(name, () => reconnect(push, target));
+    pending.delete(target);
+    await changeMachine(push, session, target, {
+      pushId,
+      mayRestoreExecutable:
+        [...pending].some((other) => other.state.isRunning && changesVersion(other)) ||
+        unselected.some(({ installed }) => installed?.sha256 === target.facts.installed?.sha256),
+      ...(mustWork && { verify: () => group.waitUntilCaughtUp([node], { needsVote: false }) }),
+    });
+    running.add(node);
+  };
+
+  // The new files revoke a removed server's key, which would cut that server off like a stop.
+  for (const { former, remains } of removals) {
+    if (former.role !== "server" || remains.kind !== "running") continue;
+    await guard(former.node, "stop");
+    await onMachine(former.name, () => retire(push, former, false));
+    if ((await group.observe()).voterCount > 0) await prune(group, former.node);
+  }
+  for (const target of pendingWith("start")) await change(target);
+  for (const target of pendingWith("reload", "nothing")) await change(target);
+
+  // The leader is looked up each time, because an election can happen during the push.
+  for (;;) {
+    const restarts = [...pending].map((target) => ({ node: target.machine.node, target }));
+    const next = restarts.length > 0 && nextToRestart(await group.observe(), restarts);
+    if (!next) return;
+    await guard(next.node, "restart");
+    await change(next.target);
+  }
+}

@@ -66,7 +66,8 @@ export async function askRestartKeys(
     stream = await network.connect({ path: planSocketOf(reloadSocket) }, { signal });
     stream.write(`${JSON.stringify(files)}\n`);
     const value = await readLine(stream);
-    return (JSON.parse(value) as readonly string[] | null) ?? undefined;
+    // The keys get printed on the operator's terminal.
+    return (JSON.parse(value) as readonly string[] | null)?.map((key) => encodeURIComponent(key));
   } catch {
     return undefined;
   } finally {

@@ -10,6 +10,7 @@ import { deleteDirectories } from "../harness/directories.ts";
 import { Program } from "../harness/index.ts";
 import { recordApps } from "./apps-scene.ts";
 import { recordEncryptedBackup } from "./backup-scene.ts";
+import { recordInstalled } from "./install-scene.ts";
 import {
   recordDamagedServer,
   recordFollower,
@@ -37,6 +38,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   clients: recordClients,
   apps: recordApps,
   "encrypted-backup": recordEncryptedBackup,
+  installed: recordInstalled,
 };
 
 const [program = "", version = "", ...names] = process.argv.slice(2);

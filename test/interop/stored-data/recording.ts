@@ -120,12 +120,18 @@ export class Recording implements AsyncDisposable {
    *
    * @param options.keep matches the part of the output that belongs to the transcript
    */
-  async command(args: readonly string[], { code = 0, keep = /^/ } = {}): Promise<string> {
-    const { stdout, ...result } = await run(["env", `--chdir=${this.root}`, this.program, ...args]);
+  async command(
+    args: readonly string[],
+    { code = 0, keep = /^/, stdin = "" } = {},
+  ): Promise<string> {
+    const { stdout, ...result } = await run(
+      ["env", `--chdir=${this.root}`, this.program, ...args],
+      stdin,
+    );
     const kept = keep.exec(stdout)?.[0];
     const description = `${args.join(" ")}\n${stdout}${result.stderr}`;
     assert(result.code === code && kept !== undefined, description);
-    this.#steps.push({ kind: "command", args, code, stdout: kept });
+    this.#steps.push({ kind: "command", args, code, stdout: kept, ...(stdin !== "" && { stdin }) });
     return stdout;
   }
 

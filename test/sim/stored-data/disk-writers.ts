@@ -91,7 +91,8 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("cli/secure/create-record", 1, SECURE, "operator/created-tokens"),
   stored("cli/secure/management-token", 1, SECURE, "operator/replaced-tokens"),
   stored("cli/secure/replace-management-token", 3, SECURE, "operator/next-token"),
-  stored("cli/secure/install", 2, CLIENTS, "web-1.d/*"),
+  stored("cli/secure/machine/install-files", 3, CLIENTS, "web-1.d/*"),
+  stored("cli/secure/machine/install-record", 1, "4.0.0/installed", "rollcall.d/.install/record", "rollcall.d/*.hcl"),
   stored("cli/tls/certificate-files", 2, AUTHORITIES, "consul-agent-ca{,-key}.pem"),
 
   // Copies and notes for people.
@@ -106,7 +107,10 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   neverRead("cli/connect/envoy", 1),
   neverRead("cli/help/autocomplete", 1),
   neverRead("cli/kv/sync/export-files", 1),
+  neverRead("cli/secure/machine/executable", 3),
+  neverRead("cli/secure/machine/set-up-service", 1),
   // Temporary files.
+  neverRead("cli/secure/machine/validate-files", 1),
   neverRead("agent/events/remote-exec", 1),
   neverRead("server/rpc-port/snapshot-endpoint", 1),
   // These modules write for the others, or only read what they open.

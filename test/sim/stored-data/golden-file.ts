@@ -32,7 +32,13 @@ export type Step =
       body: unknown;
     }>
   /** Runs a command to its end. Its output must contain `stdout`. */
-  | Readonly<{ kind: "command"; args: readonly string[]; code: number; stdout?: string }>
+  | Readonly<{
+      kind: "command";
+      args: readonly string[];
+      code: number;
+      stdout?: string;
+      stdin?: string;
+    }>
   /** Saves and decodes a snapshot, which must have at least these records. */
   | Readonly<{ kind: "state"; host: string; token: string; records: readonly StateRecord[] }>
   /** Starts a command that runs until the end of the transcript. */

@@ -65,6 +65,7 @@ export class Replay implements AsyncDisposable {
     await clock.until(writeFiles(this.#world, this.#golden));
     clock.jumpWall(this.#golden.wallMs - clock.wallMs());
     this.#trackReads();
+    for (const name of ["chown", "chmod"]) this.#world.processes.register(name, () => 0);
 
     for (const step of this.#golden.steps) {
       if (step.kind === "agent") await this.#startAgent(step);
@@ -121,8 +122,8 @@ export class Replay implements AsyncDisposable {
     }
   }
 
-  async #command({ args, code, stdout }: Omit<StepOf<"command">, "kind">): Promise<string> {
-    const { output, ended } = this.#startCommand(args);
+  async #command({ args, code, stdout, stdin }: Omit<StepOf<"command">, "kind">): Promise<string> {
+    const { output, ended } = this.#startCommand(args, stdin);
     const exitCode = await this.#world.clock.until(ended, PATIENCE_MS).catch(() => "still running");
     const description = `rollcall ${args.join(" ")}\n${output.stderr}`;
     expect(exitCode, description).toBe(code);
@@ -159,13 +160,14 @@ export class Replay implements AsyncDisposable {
     expect(reached, `the instances behind port ${port}`).toEqual(new Set(reaches));
   }
 
-  #startCommand(args: readonly string[]) {
+  #startCommand(args: readonly string[], stdin = "") {
     const handlers = new Map<string, () => void>();
     const { host, output } = createTestHost(this.#world, {
       onSignal: (name, fire) => {
         handlers.set(name, fire);
         return { [Symbol.dispose]: () => void handlers.delete(name) };
       },
+      readStdin: () => Promise.resolve(Buffer.from(stdin)),
       startChild: async (request) => startApp(request, (text) => (output.stdout += text)),
     });
     this.#outputs.push(output);

@@ -116,18 +116,6 @@ test("after a power loss at any step, an install of other files needs no -force"
   }
 });
 
-test("reads the first form of the record", async () => {
-  const { install, write, read } = createMachine();
-  const hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-  await write("old.hcl", "");
-  await write(
-    ".install/record",
-    `{"hashes":{"old.hcl":["${hash}"]},"isComplete":true,"revokedKeys":["${KEY_A}"],"pushId":"p1","pending":"nothing","unitSha256":""}`,
-  );
-  expect((await install({ "a.hcl": "" })).stdout).toContain("Deleted old.hcl");
-  expect(await read("still-revoked.hcl")).toContain(KEY_A);
-});
-
 test("deletes no file outside of the directory that a record names", async () => {
   const { install, write, read } = createMachine();
   await write("../passwd", "root");
@@ -158,4 +146,12 @@ test.each([
   "AGE-SECRET-KEY-1QQPQ",
 ])("hides %s in a program's output", (secret) => {
   expect(hideSecretsInOutput(`invalid value "${secret}"`)).toBe('invalid value "(hidden)"');
+});
+
+test("a difference shows the values that are no secrets", () => {
+  const text = 'node_meta { rack = "a" } dns_config { service_ttl { "*" = "5s" } }';
+  expect(describeDifference("a.hcl", "", text)).toEqual([
+    '+ node_meta.rack = "a"',
+    '+ dns_config.service_ttl.* = "5s"',
+  ]);
 });

@@ -52,6 +52,29 @@ export async function installFiles(
   });
 }
 
+/** Puts the files from before the last push back. It can be repeated like an install. */
+export async function restoreFiles(
+  platform: Platform,
+  destination: Destination,
+  { previous, ...record }: InstallRecord,
+): Promise<void> {
+  const files = new Map(Object.entries(previous?.files ?? {}));
+  const both = new Map(Object.entries(record.hashes));
+  const restored = new Map(both);
+  for (const [path, text] of files) {
+    restored.delete(path);
+    if (text === null) continue;
+    restored.set(path, [sha256Of(text)]);
+    both.set(path, [...(both.get(path) ?? []), sha256Of(text)]);
+  }
+  const save = (changes: Partial<InstallRecord>): Promise<void> =>
+    writeRecord(platform.disk, destination.target, { ...record, pending: "reload", ...changes });
+  await replaceFiles(platform, destination, files, () =>
+    save({ hashes: Object.fromEntries(both), previous }),
+  );
+  await save({ hashes: Object.fromEntries(restored) });
+}
+
 /**
  * Writes the files under hidden names, and renames them when they have their owner and mode. So a
  * running agent never finds a file that it cannot read, and no other user can ever read one.

@@ -10,7 +10,7 @@ export const RECORD_DIRECTORY = ".install";
 const pathOf = (target: string): string => `${target}/${RECORD_DIRECTORY}/record`;
 
 /** The SHA-256 of each file by its path. An unfinished install lists the old and the new one. */
-export type FileHashes = Readonly<Record<string, readonly string[]>>;
+type FileHashes = Readonly<Record<string, readonly string[]>>;
 
 /** Later versions must read these fields. */
 export interface InstallRecord {
@@ -31,7 +31,6 @@ export interface InstallRecord {
 export interface PreviousState {
   /** The text of each changed file, or null if it didn't exist. */
   readonly files: Readonly<Record<string, string | null>>;
-  readonly hashes: FileHashes;
   /** The format of the data directory, if the executable was replaced. */
   readonly dataFormat?: string | undefined;
 }
@@ -53,7 +52,7 @@ export async function readRecord(disk: Disk, target: string): Promise<InstallRec
     const record = { ...NO_RECORD, ...(parseSecretFile(bytes) as Partial<InstallRecord>) };
     const { hashes, previous } = record;
     // A former owner of the directory could have left a record that makes root delete other files.
-    const paths = Object.keys({ ...hashes, ...previous?.files, ...previous?.hashes });
+    const paths = Object.keys({ ...hashes, ...previous?.files });
     if (paths.every(isInsidePath)) return record;
   } catch {
     // Reported below.

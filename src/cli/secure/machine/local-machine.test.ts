@@ -141,6 +141,18 @@ test("puts the files from before the first of several failed attempts back", asy
   expect((await lab.plan("ui = false")).refusals).toEqual([]);
 });
 
+test("after a takeover that was put back, no file counts as edited", async () => {
+  await using lab = await startMachine();
+  const { machine } = lab;
+  await machine.platform.disk.remove(`${configDir}/.install/record`);
+  await lab.install("ui = false");
+  await lab.rollBack();
+  const desired = lab.desired("");
+  const files = { ...desired.files, "agent.hcl": `${exported.get("agent.hcl")}\n# new` };
+  const plan = await lab.connect((connection) => connection.call("plan", { ...desired, files }));
+  expect(plan.refusals).toEqual([]);
+});
+
 test.each([
   [true, 2, FIRST, "The previous executable is back."],
   [false, 2, SECOND, "no other server runs the old one"],
@@ -212,7 +224,9 @@ test("lets the agent write to a data directory elsewhere", async () => {
   expect((await lab.plan('data_dir = "/a b"')).refusals).toEqual([
     expect.stringContaining('"/a b"'),
   ]);
-  await lab.push('data_dir = "/srv/data"');
+  await lab.push('data_dir = "/srv/data" backup { path = "/srv/data/backups" }');
+  // The agent's user could have made that directory a link.
+  expect(lab.machine.programs.join("\n")).not.toContain("/srv/data/backups");
   expect(await lab.machine.read(`${UNIT_PATH}.d/00-directories.conf`)).toContain(
     "ReadWritePaths=/srv/data\n",
   );

@@ -18,7 +18,7 @@ import {
   systemctl,
 } from "./agent-unit.ts";
 import { Executable, hashFile } from "./executable.ts";
-import { installFiles, replaceFiles } from "./install-files.ts";
+import { installFiles, replaceFiles, restoreFiles } from "./install-files.ts";
 import {
   readRecord,
   RECORD_DIRECTORY,
@@ -26,7 +26,6 @@ import {
   type InstallRecord,
   type PreviousState,
 } from "./install-record.ts";
-import { sha256Of } from "./machine-connection.ts";
 import { planFiles, readFiles, type FilePlan } from "./plan-files.ts";
 import { UPLOADED_EXECUTABLE } from "./remote-command.ts";
 import type {
@@ -39,7 +38,7 @@ import type {
   ReplyOf,
   RequestOf,
 } from "./requests.ts";
-import { createUser, planService, setUpService, UNIT_PATH } from "./set-up-service.ts";
+import { createUser, planService, setUpService } from "./set-up-service.ts";
 import { isConfigFile, valuesOf } from "./settings-text.ts";
 import { validateFiles } from "./validate-files.ts";
 
@@ -119,13 +118,10 @@ export class LocalMachine implements MachineRequests {
     // The record comes first, because an interruption must not hide that the agent is behind.
     if (changesExecutable || service.unitFiles.size > 0) {
       await save({ pending: changesExecutable ? "executable" : "restart" });
-    }
-    await setUpService(platform, service);
-    if (changesExecutable) await this.#executable.installUploaded();
-    if (changesExecutable || service.unitFiles.size > 0) {
+      await setUpService(platform, service);
+      if (changesExecutable) await this.#executable.installUploaded();
       await systemctl(platform, "daemon-reload");
-      const unit = service.unitFiles.get(UNIT_PATH);
-      await save({ pending: "restart", ...(unit !== undefined && { unitSha256: sha256Of(unit) }) });
+      await save({ pending: "restart", unitSha256: service.unitSha256 });
     }
     await installFiles(platform, OWNER, { ...files, record });
   }
@@ -168,16 +164,7 @@ export class LocalMachine implements MachineRequests {
     if (previous.dataFormat !== undefined) {
       notes.push(await this.#restoreExecutable(request, previous.dataFormat, isRunning));
     }
-    const hashes = { ...record.hashes };
-    for (const [path, text] of files) {
-      if (text !== null) hashes[path] = [...(hashes[path] ?? []), sha256Of(text)];
-    }
-    await replaceFiles(platform, { target, owner: OWNER }, files, () =>
-      writeRecord(platform.disk, target, { ...record, hashes, previous, pending: "reload" }),
-    );
-    const restored = { ...previous.hashes };
-    for (const [path, text] of files) if (text !== null) restored[path] = [sha256Of(text)];
-    await writeRecord(platform.disk, target, { ...record, hashes: restored, pending: "reload" });
+    await restoreFiles(platform, { target, owner: OWNER }, { ...record, previous });
     if (files.size > 0) notes.push("The previous files are back.");
 
     try {
@@ -253,11 +240,7 @@ export class LocalMachine implements MachineRequests {
       await this.#executable.discardPrevious();
     }
     const files = Object.fromEntries(changes.map(({ path }) => [path, before.get(path) ?? null]));
-    return {
-      files: { ...files, ...saved?.files },
-      hashes: saved?.hashes ?? record.hashes,
-      dataFormat,
-    };
+    return { files: { ...files, ...saved?.files }, dataFormat };
   }
 
   /** @returns a sentence for the operator */

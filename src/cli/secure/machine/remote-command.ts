@@ -24,13 +24,13 @@ const SERVE = `secure install -push-protocol=${PROTOCOL_VERSION}`;
 /** It has no single quote, backslash, `!` or line break, so every login shell passes it on. */
 const SCRIPT = [
   "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL",
-  "umask 077; cd /",
+  "cd /",
   `say() { echo "${MARKER} $*"; }`,
   'refuse() { say refused "$1"; exit 1; }',
   'sum() { sha256sum <"$1" | cut -c1-64; }',
   '[ "$(uname -s)" = Linux ] && [ -d /run/systemd/system ] || refuse system',
   "command -v flock >/dev/null && command -v sha256sum >/dev/null || refuse tools",
-  `exec 9>${SCRATCH_DIRECTORY}.lock`,
+  `umask 077; exec 9>${SCRATCH_DIRECTORY}.lock; umask 022`,
   // The previous connection may still be deleting its files.
   "flock -w 3 9 || refuse locked",
   `clean() { rm -rf ${UPLOAD_DIRECTORY} ${SCRATCH_DIRECTORY}; }`,
@@ -45,10 +45,10 @@ const SCRIPT = [
   'say facts "$(uname -m)" "$format" "$hash" "$serves" "$version"',
   "read -r source expected size || exit 0",
   `if [ "$source" = upload ]; then exe=${UPLOADED_EXECUTABLE}`,
-  `mkdir -p ${UPLOAD_DIRECTORY} && head -c "$size" >"$exe" || refuse space`,
+  `mkdir -p -m 700 ${UPLOAD_DIRECTORY} && head -c "$size" >"$exe" || refuse space`,
   '[ "$(sum "$exe")" = "$expected" ] || refuse checksum',
   'chmod 700 "$exe"; fi',
-  `umask 022; ROLLCALL_PACKAGE_FORMAT=$format "$exe" ${SERVE}`,
+  `ROLLCALL_PACKAGE_FORMAT=$format "$exe" ${SERVE}`,
 ].join("; ");
 
 const AS_ROOT = '[ "$(id -u)" = 0 ] && exec sh -c "$0"; exec sudo -n sh -c "$0"';

@@ -1,5 +1,5 @@
 /** Gives a machine what the agent needs besides its files: the user, the unit and directories. */
-import { dirname } from "node:path/posix";
+import { dirname, join } from "node:path/posix";
 import type { Platform } from "../../../platform/index.ts";
 import { sha256Of } from "./machine-connection.ts";
 import type { FilePlan } from "./plan-files.ts";
@@ -20,6 +20,8 @@ const PLAIN_PATH = /^(?:\/\w[\w.+-]*)+\/?$/;
 export interface ServicePlan {
   /** The text of each unit file that changes, by its path. */
   readonly unitFiles: ReadonlyMap<string, string>;
+  /** The value for the record, once these files are written. */
+  readonly unitSha256: string;
   /** The directories that the agent writes to, apart from those that systemd creates. */
   readonly directories: readonly string[];
   readonly refusals: readonly string[];
@@ -42,8 +44,8 @@ export async function planService(
   const read = async (path: string) => Buffer.from((await disk.read(path)) ?? "").toString("utf8");
   const unitFiles = new Map<string, string>();
   const warnings = [];
+  const unit = await read(UNIT_PATH);
   if (executable === STANDALONE_EXECUTABLE) {
-    const unit = await read(UNIT_PATH);
     const isOutdated = isUpgrade && unit !== "" && unit !== UNIT_TEXT;
     const isOurs = [record.unitSha256, UNIT_3_0_0_SHA256].includes(sha256Of(unit));
     if ((command === "" && unit === "") || (isOutdated && isOurs)) {
@@ -53,9 +55,14 @@ export async function planService(
     }
   }
 
-  const directories = ["data_dir", "backup.path"]
-    .flatMap((key) => valuesOf(after, key).slice(-1))
-    .filter((path) => path !== "" && !`${path}/`.startsWith(`${HOME}/`));
+  const [dataDir = HOME] = valuesOf(after, "data_dir").slice(-1);
+  // Root must not create a directory within one of the agent's, where it could meet a link.
+  const directories = [
+    ...[dataDir].filter((path) => !isWithin(path, HOME)),
+    ...valuesOf(after, "backup.path")
+      .slice(-1)
+      .filter((path) => path !== "" && !isWithin(path, HOME) && !isWithin(path, dataDir)),
+  ];
   const start = `ExecStart=\nExecStart=${executable} agent -config-dir=${target}\n`;
   const lines = [
     ...(target === UNIT_CONFIG_DIR ? [] : [start]),
@@ -77,8 +84,13 @@ export async function planService(
       `The agent doesn't run as ${executable} under the rollcall unit. Use rollcall secure export to install its files.`,
     );
   }
-  return { unitFiles, directories, refusals, warnings };
+  const isCurrent = unit === UNIT_TEXT || unitFiles.has(UNIT_PATH);
+  const unitSha256 = isCurrent ? sha256Of(UNIT_TEXT) : record.unitSha256;
+  return { unitFiles, unitSha256, directories, refusals, warnings };
 }
+
+const isWithin = (path: string, directory: string): boolean =>
+  join(path, "/").startsWith(join(directory, "/"));
 
 export async function createUser(platform: Platform): Promise<void> {
   if ((await tryProgram(platform, ["getent", "passwd", "rollcall"])).isOk) return;
@@ -96,7 +108,8 @@ export async function setUpService(
   for (const path of directories) {
     // A directory that is in use keeps its owner. An empty one can be a new file system.
     if (((await disk.list(path)) ?? []).some(({ name }) => name !== "lost+found")) continue;
-    await runProgram(platform, ["install", "-d", "-m0750", "-orollcall", "-grollcall", "--", path]);
+    // A network file system may refuse. The agent reports a directory that it can't write to.
+    await tryProgram(platform, ["install", "-d", "-m0750", "-orollcall", "-grollcall", "--", path]);
   }
   for (const [path, text] of unitFiles) {
     await disk.makeDirectory(dirname(path));

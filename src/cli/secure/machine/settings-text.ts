@@ -12,7 +12,8 @@ import { printable } from "../../output/difference.ts";
 type Setting = readonly [key: string, value: Exclude<Plain, object>];
 
 const SECRET_KEY = /key|token|secret|password|encrypt|url|header|license|notify|auth|args/;
-const PUBLIC_KEY = /^revoked_keys$|_file$/;
+const PUBLIC_KEY =
+  /^(?:revoked_keys$|node_meta\.|dns_config\.|services?\.(?:id|name|address|tags)$)|_(?:file|ttl|interval|timeout)$|\.(?:interval|timeout)$/;
 /** Matches a UUID, a backup key, and Base64 with padding, such as a gossip key. */
 const SECRET_TEXT =
   /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|AGE-SECRET-KEY-\w+|[\w+/]{22,}={1,2}(?!\w|"\S*")/gi;
@@ -69,10 +70,12 @@ function linesOnlyIn(own: readonly Setting[], other: readonly Setting[], mark: s
 /** Shows a text only for a known key, because any value in a block like `watches` can be secret. */
 function formatValue(key: string, value: Setting[1]): string {
   if (typeof value !== "string") return String(value);
-  const isPublic = keyRow(key) !== undefined && (PUBLIC_KEY.test(key) || !SECRET_KEY.test(key));
+  const isPublic = PUBLIC_KEY.test(key) || (keyRow(key) !== undefined && !SECRET_KEY.test(key));
   return isPublic ? JSON.stringify(withoutSecretParts(value)) : "(hidden)";
 }
 
 /** Hides what looks like a secret in the output of a program, which can quote its configuration. */
 export const hideSecretsInOutput = (output: string): string =>
-  withoutSecretParts(output).replace(SECRET_TEXT, "(hidden)").split("\n").map(printable).join("\n");
+  withoutSecretParts(output)
+    .replace(SECRET_TEXT, "(hidden)")
+    .replaceAll(/[^\n\t]+/g, printable);

@@ -6,6 +6,7 @@ import { tryProgram } from "./run-program.ts";
 import { hideSecretsInOutput, isConfigFile } from "./settings-text.ts";
 
 const COPY = `${SCRATCH_DIRECTORY}/config`;
+const UPGRADE_ADVICE = "If the key is newer than the machine's Rollcall, upgrade with -release.";
 
 /**
  * Runs `validate` on a copy of the configuration directory as it will be. In the copy, each path of
@@ -34,7 +35,8 @@ export async function validateFiles(
     const { isOk, output } = await tryProgram(platform, [executable, "validate", "-quiet", COPY]);
     const text = hideSecretsInOutput(output.replaceAll(COPY, target));
     if (isOk) return { refusals: [], warnings: text === "" ? [] : [text] };
-    return { refusals: [text || `${executable} validate failed.`], warnings: [] };
+    const advice = text.includes("invalid config key") ? `\n${UPGRADE_ADVICE}` : "";
+    return { refusals: [(text || `${executable} validate failed.`) + advice], warnings: [] };
   } finally {
     for (const [path] of files) await disk.remove(`${COPY}/${path}`);
   }

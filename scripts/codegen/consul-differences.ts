@@ -39,7 +39,7 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /^only Rollcall has \w+ \/v1\/(operator\/(replication|verify|backup|storage|reports|notify|features|top)|internal\/(ui\/(summary|agent)|hidden-readers))/,
       /\/v1\/(kv|health)\/.* with (explain|count|versions|fence|ttl)=/,
       /x-rollcall-fence: missing/,
-      /(Tags\.(ft_en|ft_hp|ft_pv|rollcall|quota|cluster)|Config\.(RollcallVersion|BindAddr)): missing/,
+      /(Tags\.(ft_en|ft_hp|ft_pv|rollcall|quota|cluster|epoch)|Config\.(RollcallVersion|BindAddr)): missing/,
       /^only Rollcall has PUT .*transfer-leader|transfer-leader .* headers\.allow/,
     ],
     commands: [

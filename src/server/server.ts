@@ -232,7 +232,9 @@ async function start(setup: ServerSetup): Promise<Server> {
   await parts.usage.start();
   await port.listen();
 
-  const bootstrap = hasRaft ? await bootstrapCluster(setup, consensus, rpc) : undefined;
+  const bootstrap = hasRaft
+    ? await bootstrapCluster(setup, consensus, rpc, raft.formerCluster)
+    : undefined;
   const established = leaderLoop.start();
   // A development agent is the leader at once.
   if (!hasRaft) await established;

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { SerfMember } from "../../gossip/serf/index.ts";
 import {
   readReplaceable,
+  secondsTimestamp,
   verifiedText,
   withChecksum,
   type Platform,
@@ -23,6 +24,10 @@ export interface StoredCluster {
   readonly peers: readonly string[];
   /** The last gossip entry of each other Raft peer. A stored file can lack this list. */
   readonly members: readonly StoredMember[];
+  /** See cluster-epoch.ts. It is missing instead of empty. */
+  readonly epoch?: string | undefined;
+  /** A host of the cluster that the next start joins, after it has set the Raft data aside. */
+  readonly rejoin?: string | undefined;
 }
 
 export const NO_CLUSTER: StoredCluster = { id: "", peers: [], members: [] };
@@ -39,9 +44,9 @@ export async function readClusterFile({ disk }: Platform, dataDir: string): Prom
   const bytes = await readReplaceable(disk, pathOf(dataDir));
   try {
     const stored = JSON.parse(verifiedText(bytes ?? new Uint8Array(0))) as Partial<StoredCluster>;
-    const { id, peers, members = [] } = stored;
+    const { id, peers, members = [], epoch, rejoin } = stored;
     const isValid = typeof id === "string" && Array.isArray(peers) && Array.isArray(members);
-    return isValid ? { id, peers, members } : NO_CLUSTER;
+    return isValid ? { id, peers, members, epoch, rejoin } : NO_CLUSTER;
   } catch {
     return NO_CLUSTER;
   }
@@ -58,6 +63,22 @@ export function writeClusterFile(
   cluster: StoredCluster,
 ): Promise<void> {
   return disk.replace(pathOf(dataDir), withChecksum(JSON.stringify(cluster)));
+}
+
+/**
+ * Moves the Raft data, and this file with it, into a new directory, and returns that directory.
+ *
+ * @throws {RollcallError} `disk/failed`
+ */
+export async function setRaftAside({ disk, clock }: Platform, dataDir: string): Promise<string> {
+  const time = secondsTimestamp(clock.wallMs()).replaceAll(/[-:]/g, "");
+  const [raft, aside] = [join(dataDir, "raft"), join(dataDir, `set-aside-${time}`)];
+  await disk.makeDirectory(aside);
+  await disk.rename(raft, join(aside, "raft"), { isDurable: true });
+  // Without this file, the next start would find that the server has lost its directory.
+  await disk.makeDirectory(raft);
+  await disk.link(join(aside, "raft", "node-id"), join(raft, "node-id"));
+  return aside;
 }
 
 export function toStoredMember({ status: _status, ...member }: SerfMember): StoredMember {

@@ -13,7 +13,8 @@
  * 2. A Raft peer is admitted with any ID, and servers take the ID of their leader. So two different
  *    IDs in one cluster become one.
  * 3. An agent without an ID stays with the cluster that has most live servers. After their loss, it
- *    accepts a rebuilt cluster.
+ *    accepts a rebuilt cluster, but never one that its restored cluster has replaced
+ *    (cluster-epoch.ts).
  *
  * A development server is a cluster of its own without an ID. dev-servers.ts has its rules.
  */
@@ -27,11 +28,14 @@ import type { Server } from "../../server/index.ts";
 import {
   NO_CLUSTER,
   readClusterFile,
+  setRaftAside,
   toStoredMember,
   writeClusterFile,
   type StoredMember,
 } from "./cluster-file.ts";
+import { createEpoch, EPOCH_TAG, epochOf, latestEpoch, replaces } from "./cluster-epoch.ts";
 import { DevServers } from "./dev-servers.ts";
+import { OtherClusters } from "./other-clusters.ts";
 
 const CLUSTER_TAG = "cluster";
 /** The length of an ID. It is short, because all tags of a member share 512 bytes. */
@@ -57,12 +61,19 @@ interface ClusterIdentityOptions {
 type RaftView = Server["consensus"];
 
 export class ClusterIdentity {
+  readonly others: OtherClusters;
   readonly #options: ClusterIdentityOptions;
   readonly #devServers: DevServers;
   /** The other servers, by name. */
   readonly #servers = new Map<string, PoolServer>();
   /** The number of those servers for each cluster ID. */
   readonly #serverCounts = new Map<string, number>();
+  /** The latest epoch that those servers have announced for each cluster ID. */
+  readonly #epochs = new Map<string, string>();
+  /** The last restored cluster that this agent has belonged to. */
+  #restored = { id: "", epoch: "" };
+  /** The number of Raft's restores that this server's epoch includes. */
+  #restoreCount = 0;
   /** The stored Raft peers that gossip has not reported since the start. */
   #unseenPeers: readonly StoredMember[] = [];
   readonly #writes = new KeyedQueue();
@@ -79,15 +90,19 @@ export class ClusterIdentity {
   #joiningId = "";
   /** Called when `isForeign` may have changed for servers that have not changed themselves. */
   onClusterChange = (): void => {};
+  /** Called with a refused member list of a cluster that was restored after this one began. */
+  onLaterCluster = (_members: readonly Candidate[]): void => {};
   #onServerChange = (): void => {};
 
   constructor(options: ClusterIdentityOptions) {
     this.#options = options;
+    this.others = new OtherClusters(options.platform.clock);
     this.#devServers = new DevServers(options.config);
   }
 
   get tags(): Tags {
-    return this.#own.id === "" ? {} : { [CLUSTER_TAG]: this.#own.id };
+    const { id, epoch } = this.#own;
+    return id === "" ? {} : { [CLUSTER_TAG]: id, ...(epoch && { [EPOCH_TAG]: epoch }) };
   }
 
   /** Whether this agent has an ID, or knows another live server. */
@@ -104,14 +119,35 @@ export class ClusterIdentity {
   /**
    * Reads the file of a server.
    *
+   * @returns the host to join, if the server has set its data aside
    * @throws {RollcallError} `disk/failed`
    */
-  async load(): Promise<void> {
+  async load(): Promise<string | undefined> {
+    const { platform, logger, config } = this.#options;
+    if (!config.server || config.devMode) return undefined;
+    const stored = await readClusterFile(platform, config.dataDir);
+    if (stored.rejoin !== undefined) {
+      logger.warn(
+        "Set aside the data of the cluster that this server started by mistake. Writes that it accepted are only in that directory",
+        { directory: await setRaftAside(platform, config.dataDir) },
+      );
+      return stored.rejoin;
+    }
+    this.#own = stored;
+    this.#unseenPeers = stored.members;
+    this.#currentId = stored.id;
+    return undefined;
+  }
+
+  /** Makes the next start set the Raft data aside, and join the agent on a host. */
+  setDataAsideAtStart(host: string): Promise<void> {
+    this.#own = { ...this.#own, rejoin: host };
+    return this.#save();
+  }
+
+  #save(): Promise<void> {
     const { platform, config } = this.#options;
-    if (!config.server || config.devMode) return;
-    this.#own = await readClusterFile(platform, config.dataDir);
-    this.#unseenPeers = this.#own.members;
-    this.#currentId = this.#own.id;
+    return this.#writes.run("file", () => writeClusterFile(platform, config.dataDir, this.#own));
   }
 
   /** Updates the known servers after a change of another member. */
@@ -132,6 +168,8 @@ export class ClusterIdentity {
       const seenAt = this.#options.platform.clock.now();
       this.#servers.set(name, { member, nodeId, clusterId, seenAt });
       this.#count(clusterId, 1);
+      const epoch = latestEpoch([this.#epochs.get(clusterId) ?? "", epochOf(tags)]);
+      if (clusterId !== "") this.#epochs.set(clusterId, epoch);
     }
 
     this.#updateCurrentId();
@@ -146,6 +184,7 @@ export class ClusterIdentity {
 
     const theirs = clusterIdOf(tags);
     const ours = this.#currentId || this.#joiningId;
+    if (this.#isReplaced(theirs, epochOf(tags))) return true;
     if (theirs === "" || ours === "" || theirs === ours) return false;
     return !this.#own.peers.includes(tags["id"] ?? "");
   }
@@ -167,6 +206,8 @@ export class ClusterIdentity {
     const isAdmitted = (server: Candidate): boolean =>
       !this.isForeign(server.tags) || this.#isLiveMember(server) || this.#isReturning(server);
     if (first === undefined || servers.some(isAdmitted)) return;
+    this.others.add(servers);
+    if (replaces(epochOfCluster(servers), this.#own.epoch ?? "")) this.onLaterCluster(members);
     throw new RollcallError(
       "gossip/refused",
       `Member '${first.name}' at ${ipText(first.addr)} is a server of another cluster: its cluster ID is ${clusterIdOf(first.tags)}, and this agent belongs to ${this.#currentId || this.#joiningId}. ` +
@@ -217,19 +258,29 @@ export class ClusterIdentity {
    */
   #isReturning({ name, tags }: Candidate): boolean {
     const known = this.#servers.get(name)?.member.tags ?? {};
-    return this.#own.id === "" && clusterIdOf(known) === clusterIdOf(tags);
+    const id = clusterIdOf(tags);
+    return this.#own.id === "" && clusterIdOf(known) === id && !this.#isReplaced(id, epochOf(tags));
+  }
+
+  /** Whether this agent has no ID, and has belonged to a cluster that replaces the given one. */
+  #isReplaced(id: string, epoch = ""): boolean {
+    if (this.#own.id !== "" || id === "" || id === this.#restored.id) return false;
+    return replaces(this.#restored.epoch, latestEpoch([epoch, this.#epochs.get(id) ?? ""]));
   }
 
   #count(clusterId: string, change: number): void {
     if (clusterId === "") return;
     const count = (this.#serverCounts.get(clusterId) ?? 0) + change;
-    if (count === 0) this.#serverCounts.delete(clusterId);
-    else this.#serverCounts.set(clusterId, count);
+    if (count > 0) this.#serverCounts.set(clusterId, count);
+    else for (const map of [this.#serverCounts, this.#epochs]) map.delete(clusterId);
   }
 
   #updateCurrentId(): void {
     const previous = this.#currentId;
-    this.#currentId = this.#own.id || mostCommon(this.#serverCounts, previous);
+    this.#currentId =
+      this.#own.id || mostCommon(this.#serverCounts, previous, (id) => this.#isReplaced(id));
+    const epoch = this.#epochs.get(this.#currentId) ?? "";
+    if (replaces(epoch, this.#restored.epoch)) this.#restored = { id: this.#currentId, epoch };
     if (this.#currentId !== "") this.#joiningId = "";
     if (this.#currentId !== previous && previous !== "") this.onClusterChange();
   }
@@ -249,7 +300,7 @@ export class ClusterIdentity {
   }
 
   #updateOwn(lan: Serf, raft: RaftView): void {
-    const { platform, logger, config } = this.#options;
+    const { logger } = this.#options;
     const warn = (error: unknown): void =>
       logger.warn("Failed to store or announce the cluster ID", { error: messageOf(error) });
 
@@ -260,23 +311,36 @@ export class ClusterIdentity {
       .map(({ member }) => toStoredMember(member))
       .concat(this.#unseenPeers)
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    const next = { id: this.#chooseId(raft, servers, peers), peers: [...peers], members };
     const previous = this.#own;
+    const id = this.#chooseId(raft, servers, peers);
+    const epoch = this.#chooseEpoch(raft, id) || undefined;
+    const next = { id, peers: [...peers], members, epoch, rejoin: previous.rejoin };
     if (JSON.stringify(next) === JSON.stringify(previous)) return;
 
     this.#own = next;
-    this.#writes
-      .run("file", () => writeClusterFile(platform, config.dataDir, this.#own))
-      .catch(warn);
+    this.#save().catch(warn);
     this.#updateCurrentId();
     // A server with another cluster ID is foreign only while it is not a Raft peer. So a change of
     // the peers can change which servers are foreign.
-    if ([...this.#serverCounts.keys()].some((id) => id !== next.id)) this.onClusterChange();
-    if (next.id === previous.id) return;
+    if ([...this.#serverCounts.keys()].some((other) => other !== id)) this.onClusterChange();
+    if (id === previous.id && epoch === previous.epoch) return;
 
-    logger.info("This server's cluster ID has changed", { id: next.id });
-    const { [CLUSTER_TAG]: _previous, ...others } = lan.local.tags;
+    if (id !== previous.id) logger.info("This server's cluster ID has changed", { id });
+    const { [CLUSTER_TAG]: _id, [EPOCH_TAG]: _epoch, ...others } = lan.local.tags;
     lan.setTags({ ...others, ...this.tags }).catch(warn);
+  }
+
+  /** The leader that creates or restores a cluster sets its epoch, and the others copy it. */
+  #chooseEpoch({ restoreCount = 0, snapshot }: RaftView, id: string): string {
+    if (id === "") return "";
+    const isSame = id === this.#own.id;
+    const epochs = [this.#epochs.get(id) ?? "", (isSame && this.#own.epoch) || ""];
+    const isCreated = !isSame && !this.#serverCounts.has(id);
+    const isRestored = restoreCount > this.#restoreCount || (isCreated && snapshot.index > 0);
+    this.#restoreCount = restoreCount;
+    const wallMs = this.#options.platform.clock.wallMs();
+    if (isCreated || isRestored) epochs.push(createEpoch(wallMs, isRestored));
+    return latestEpoch(epochs);
   }
 
   #chooseId(raft: RaftView, servers: readonly PoolServer[], peers: ReadonlySet<string>): string {
@@ -308,7 +372,7 @@ export class ClusterIdentity {
 
 /**
  * Selects the cluster to which most of the member lists belong. A tie goes to the cluster with more
- * live servers.
+ * live servers. A cluster that another one has replaced is never selected.
  *
  * @returns the lists that belong to other clusters
  */
@@ -319,7 +383,11 @@ export function selectForeignLists<List extends { readonly members: readonly Can
     .map((list) => ({ list, servers: identifiedServers(list.members) }))
     .filter(({ servers }) => servers.length > 0)
     .toSorted((a, b) => b.servers.length - a.servers.length);
-  const selected = mostCommon(countIds(identified.map(({ servers }) => clusterOf(servers))));
+  const epochs = identified.map(({ servers }) => epochOfCluster(servers));
+  const current = identified.filter(
+    (_, at) => !epochs.some((epoch) => replaces(epoch, epochs[at] ?? "")),
+  );
+  const selected = mostCommon(countIds(current.map(({ servers }) => clusterOf(servers))));
   return identified
     .filter(({ servers }) => clusterOf(servers) !== selected)
     .map(({ list }) => list);
@@ -340,6 +408,13 @@ function clusterOf(servers: readonly Candidate[]): string {
   return mostCommon(countIds(servers.map(({ tags }) => clusterIdOf(tags))));
 }
 
+function epochOfCluster(servers: readonly Candidate[]): string {
+  const id = clusterOf(servers);
+  return latestEpoch(
+    servers.flatMap(({ tags }) => (clusterIdOf(tags) === id ? epochOf(tags) : [])),
+  );
+}
+
 function countIds(ids: readonly string[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1);
@@ -349,8 +424,14 @@ function countIds(ids: readonly string[]): ReadonlyMap<string, number> {
 /**
  * Returns the ID with the highest count, or "". A tie goes to `preferred`, then to the first ID.
  */
-function mostCommon(counts: ReadonlyMap<string, number>, preferred = ""): string {
+function mostCommon(
+  counts: ReadonlyMap<string, number>,
+  preferred = "",
+  isExcluded = (_id: string): boolean => false,
+): string {
   let best = counts.has(preferred) ? preferred : "";
-  for (const [id, count] of counts) if (count > (counts.get(best) ?? 0)) best = id;
+  for (const [id, count] of counts) {
+    if (count > (counts.get(best) ?? 0) && !isExcluded(id)) best = id;
+  }
   return best;
 }

@@ -1,6 +1,7 @@
 /** The gossip pools of this agent, and the operations of the API that span both. */
 import { messageOf, refused } from "../../errors/index.ts";
 import type {
+  Candidate,
   KeyOutcome,
   MemberEventKind,
   OldEvents,
@@ -10,7 +11,7 @@ import type {
 import type { WireCoordinate } from "../../gossip/serf/wire/index.ts";
 import type { KeyringRequest, Member } from "../../http/index.ts";
 import { decodeBase64, ipText } from "../../encoding/go/index.ts";
-import { DisposableScope } from "../../platform/index.ts";
+import { DisposableScope, every, hostPort, waitAtMost } from "../../platform/index.ts";
 import {
   knownServer,
   type KeyringResponse,
@@ -30,6 +31,7 @@ import { discardUnconfirmedKey } from "./keyring-file.ts";
 import { toApiMember, toPoolMember } from "./members.ts";
 import { NameConflict } from "./name-conflict.ts";
 import { OldServerFilter } from "./old-server-filter.ts";
+import { REPORTED_MS } from "./other-clusters.ts";
 
 /**
  * The limits of the survey before a bootstrap; a survey asks other agents for their members without
@@ -52,6 +54,7 @@ export class Pools implements AsyncDisposable {
   readonly #options: PoolOptions;
   readonly #datacenter: string;
   readonly #scope: DisposableScope;
+  #reporting: Disposable | undefined;
 
   /**
    * Starts the LAN pool, and on a server also the WAN pool.
@@ -68,10 +71,15 @@ export class Pools implements AsyncDisposable {
       const nameConflict = new NameConflict(platform.clock, logger, config.nodeName);
       const cluster = new ClusterIdentity(options);
       const identity = { nameConflict, cluster, oldServers: new OldServerFilter() };
-      await cluster.load();
+      const rejoin = await cluster.load();
       const lan = scope.use(await startPool(options, "lan", confirmKey, identity));
       nameConflict.start(lan);
-      return new Pools(lan, wan, identity, options, scope);
+      const pools = new Pools(lan, wan, identity, options, scope);
+      if (config.server) cluster.onLaterCluster = (members) => pools.#reportToSuccessor(members);
+      if (rejoin !== undefined) {
+        await waitAtMost(platform.clock, BOOTSTRAP_SURVEY.timeoutMs, pools.joinAgent(rejoin));
+      }
+      return pools;
     } catch (error) {
       await scope[Symbol.asyncDispose]();
       throw error;
@@ -108,14 +116,88 @@ export class Pools implements AsyncDisposable {
 
   /**
    * Asks the agents at the configured join addresses which servers they know, without joining them.
+   * The result also has the servers that this agent has rejoined from its snapshot.
    */
   async askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]> {
     const { startJoin, retryJoin } = this.#options.config.gossip.lan;
     const addresses = await discoverAddresses([...startJoin, ...retryJoin], this.#options, signal);
+    const [reported] = await Promise.all([
+      this.#survey(addresses, signal),
+      this.lan.waitForRejoin(),
+    ]);
+    const members = this.lan.members().filter(({ status }) => status === "alive");
+    return this.#toServers([...reported, ...members]);
+  }
+
+  /** Asks the agent on a host which servers it knows, at this agent's own gossip port. */
+  async askAgent(host: string, signal: AbortSignal): Promise<readonly KnownServer[]> {
+    const reported = await this.#survey([hostPort({ host, port: this.lan.local.port })], signal);
+    const servers = reported.filter(({ tags }) => tags["role"] === "consul");
+    this.identity.cluster.others.add(servers);
+    return this.#toServers(servers);
+  }
+
+  /** Joins the agent on a host, at this agent's own gossip port. Logs a failure. */
+  async joinAgent(host: string): Promise<void> {
+    const address = hostPort({ host, port: this.lan.local.port });
+    await this.lan.join([address], { oldEvents: "ignore" }).catch((error: unknown) => {
+      this.#options.logger.warn("Failed to join this server's cluster", {
+        error: messageOf(error),
+      });
+    });
+  }
+
+  /** Returns the servers of other clusters that this agent has met lately outside its pool. */
+  otherClusters(): readonly KnownServer[] {
+    const outside = this.identity.cluster.others.servers.filter(({ name, addr }) => {
+      const member = this.lan.member(name);
+      return member?.status !== "alive" || ipText(member.addr) !== ipText(addr);
+    });
+    return this.#toServers(outside);
+  }
+
+  /**
+   * If a restored cluster has taken over this server's former members, keeps contacting it. Each
+   * side refuses the other, and so its `rollcall status` reports the other for as long as it runs.
+   */
+  #reportToSuccessor(members: readonly Candidate[]): void {
+    if (this.#reporting !== undefined) return;
+    const { platform, config } = this.#options;
+    const former = new Set(this.lan.formerMembers);
+    if (!members.some(({ name }) => name !== config.nodeName && former.has(name))) return;
+
+    const addresses = members
+      .filter(({ tags }) => this.identity.cluster.isForeign(tags))
+      .map(({ addr, port }) => hostPort({ host: ipText(addr), port }));
+    const contact = async (): Promise<void> => {
+      const limits = { ...BOOTSTRAP_SURVEY, signal: this.lan.stopped };
+      // A join would succeed at an address whose server has been wiped.
+      const foreign = (await this.lan.survey(addresses, limits))
+        .filter((list) =>
+          list.members.some(
+            ({ tags, state }) => state === "alive" && this.identity.cluster.isForeign(tags),
+          ),
+        )
+        .map(({ address }) => address);
+      await this.lan.join(foreign);
+    };
+    const report = (): void => void contact().catch(() => {});
+    this.#reporting = this.#scope.use(every(platform.clock, REPORTED_MS / 2, report));
+    report();
+  }
+
+  async #survey(addresses: readonly string[], signal: AbortSignal): Promise<readonly Candidate[]> {
     const lists = await this.lan.survey(addresses, { ...BOOTSTRAP_SURVEY, signal });
     return lists
       .flatMap(({ members }) => members)
-      .filter(({ state }) => state === "alive" || state === "suspect")
+      .filter(({ state }) => state === "alive" || state === "suspect");
+  }
+
+  /** Returns the servers of this datacenter among some live members. */
+  #toServers(
+    members: readonly Pick<Candidate, "name" | "addr" | "tags">[],
+  ): readonly KnownServer[] {
+    return members
       .flatMap(
         ({ name, addr, tags }) =>
           knownServer({ name, address: ipText(addr), tags, status: "alive" }) ?? [],

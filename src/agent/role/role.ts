@@ -108,6 +108,10 @@ export function serverPool(pools: Pools, config: RuntimeConfig): ServerPool {
   return {
     members: () => lan.members().map((member) => pools.toLanMember(member)),
     askJoinAddresses: (signal) => pools.askJoinAddresses(signal),
+    askAgent: (host, signal) => pools.askAgent(host, signal),
+    joinAgent: (host) => void pools.joinAgent(host),
+    setDataAsideAtStart: (host) => pools.identity.cluster.setDataAsideAtStart(host),
+    otherClusters: () => pools.otherClusters(),
     withdrawBootstrap: () => pools.withdrawBootstrap(),
     refusalAsOldOf: (nodeId) => pools.identity.oldServers.refusalOf(nodeId),
     storedVersionOf: (nodeId) => versionOf(pools.identity.cluster.storedTagsOf(nodeId) ?? {}),

@@ -227,10 +227,7 @@ export class Serf implements AsyncDisposable {
     try {
       // Two concurrent joins would make this node a member of two pools, before `checkMerge` can
       // compare them.
-      if (this.#rejoining !== undefined) {
-        await waitAtMost(this.#options.platform.clock, REJOIN_WAIT_MS, this.#rejoining);
-        this.#rejoining = undefined;
-      }
+      if (this.#rejoining !== undefined) await this.waitForRejoin();
       const joined = await this.#gossip.join(addresses, { signal, except });
       if (joined > 0) this.#components.membership.broadcastJoin();
       return joined;
@@ -249,6 +246,18 @@ export class Serf implements AsyncDisposable {
       address,
       members: members.filter(({ addr }) => ADDRESS_BYTES.includes(addr.length)).map(candidateOf),
     }));
+  }
+
+  /** Waits for the rejoin from the snapshot, for a limited time. */
+  async waitForRejoin(): Promise<void> {
+    if (this.#rejoining === undefined) return;
+    await waitAtMost(this.#options.platform.clock, REJOIN_WAIT_MS, this.#rejoining);
+    this.#rejoining = undefined;
+  }
+
+  /** The names of the members before the restart. */
+  get formerMembers(): readonly string[] {
+    return (this.#snapshot?.recovered.members ?? []).map(({ name }) => name);
   }
 
   /** Adds a member from before a restart with the status `failed`, unless its name is known. */

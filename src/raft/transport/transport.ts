@@ -42,6 +42,8 @@ export interface TransportOptions {
   readonly dial: (to: Peer, signal: AbortSignal) => Promise<Duplex>;
   /** Whether to accept requests of a server. By default, those of all servers are accepted. */
   readonly isKnown?: (id: ServerId) => boolean;
+  /** Called with the host of each request that `isKnown` has refused. */
+  readonly onUnknown?: (host: string) => void;
   /** Whether a server has this IP address. By default, all requests are trusted. */
   readonly hasAddress?: (id: ServerId, host: string) => boolean;
   /**
@@ -158,6 +160,7 @@ export class StreamTransport implements Transport, Disposable {
       if (this.#handler === undefined) throw new RollcallError("net/dial", "raft is not running");
       const sender = senderOf(request);
       if (!isKnown(sender)) {
+        this.#options.onUnknown?.(from);
         const text = `${sender} is neither in the Raft configuration nor a server in the gossip pool`;
         throw new RollcallError("wire/malformed", text);
       }

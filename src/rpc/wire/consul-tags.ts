@@ -62,6 +62,8 @@ export interface ConsulServer extends ServerTags {
   readonly RollcallVersion?: string;
   /** The tag `cluster`. New servers and servers of Consul have none. */
   readonly ClusterID?: string;
+  /** The tag `epoch`: a later creation or restore of a cluster has a greater text. */
+  readonly Epoch?: string;
 }
 
 /** The protocol version of Consul since 0.7, and the range that it supports. */
@@ -137,6 +139,7 @@ export function serverOf(tags: Tags): ConsulServer | undefined {
     Version: version,
     ...(tags["rollcall"] !== undefined && { RollcallVersion: tags["rollcall"] }),
     ...(tags["cluster"] !== undefined && { ClusterID: tags["cluster"] }),
+    ...(tags["epoch"] !== undefined && { Epoch: tags["epoch"] }),
     Acls: ACL_MODES[Number(tags["acls"])] ?? "unknown",
     Port: port,
     WanJoinPort: wanJoinPort,

@@ -96,6 +96,8 @@ export interface Consensus extends AsyncDisposable {
    * @param install installs the decoded state in this server's store
    */
   restore(slices: AsyncIterable<Uint8Array>, index: number, install: () => void): Promise<void>;
+  /** The number of restores that this process has completed as the leader. */
+  readonly restoreCount?: number;
   /** Raises `oldestIndex` beyond an applied index. See `Raft.eraseThrough`. */
   eraseThrough(index: number): Promise<void>;
   /** Whether this server leads, and is `behind` only because it gets too little processor time. */

@@ -100,6 +100,8 @@ export class RaftConsensus implements Consensus {
   /** The start of Raft after it has stopped for a repair. */
   #restarting: Promise<void> | undefined;
   #isClosed = false;
+  #hasOnlyOwnData = false;
+  restoreCount = 0;
   #storage: RaftStorage | undefined;
   #raft: Raft<ApplyResult> | undefined;
   /** The subscription to Raft's events. `bootstrap` replaces it, because it restarts Raft. */
@@ -171,6 +173,11 @@ export class RaftConsensus implements Consensus {
   get isNew(): boolean {
     if (this.condition.kind === "damaged") return false;
     return this.#storage?.wal.lastIndex === 0 && this.#storage.snapshots.newest === undefined;
+  }
+
+  /** Whether this process has bootstrapped the cluster, and it never had a peer or a restore. */
+  get isAloneSinceBootstrap(): boolean {
+    return this.#hasOnlyOwnData && this.membersIndex === 1 && this.members.length === 1;
   }
 
   lastResponseMs(id: string): number {
@@ -269,6 +276,7 @@ export class RaftConsensus implements Consensus {
       this.#options.logger.warn("failed to bootstrap cluster", { error: messageOf(error) });
       isDone = false;
     }
+    this.#hasOnlyOwnData = isDone;
     await this.#run(storage);
     return isDone;
   }
@@ -341,8 +349,15 @@ export class RaftConsensus implements Consensus {
     return this.#call((raft) => raft.transferLeadership(to), requestRefused);
   }
 
-  restore(slices: AsyncIterable<Uint8Array>, index: number, install: () => void): Promise<void> {
-    return this.#call((raft) => raft.restore(slices, index, install));
+  async restore(
+    slices: AsyncIterable<Uint8Array>,
+    index: number,
+    install: () => void,
+  ): Promise<void> {
+    this.#hasOnlyOwnData = false;
+    await this.#call((raft) => raft.restore(slices, index, install));
+    this.restoreCount += 1;
+    this.#notifyCondition();
   }
 
   eraseThrough(index: number): Promise<void> {

@@ -171,7 +171,7 @@ export function endpointsUnderTest(
     replication: {
       readOnlyPrefixes: [],
       states: () => [],
-      identity: () => Promise.resolve({ ClusterID: "", TrustDomain: "" }),
+      identity: () => Promise.resolve({ ClusterID: "", Epoch: "", TrustDomain: "" }),
     },
     reports: {
       backups: async () => NO_BACKUPS,

@@ -11,6 +11,7 @@ import { KvReplicator, toReplicationCommand } from "./kv-replicator.ts";
 import type { TermContext } from "./leader-context.ts";
 import { MemberReconciler } from "./member-reconciler.ts";
 import { MeshReplicator } from "./mesh-replicator.ts";
+import { hasOtherLog } from "./other-log.ts";
 import { RaftPeerReconciler } from "./raft-peer-reconciler.ts";
 import type { SourceWatch } from "./replication-rounds.ts";
 import { sourceDelegate } from "./replication-source.ts";
@@ -75,6 +76,7 @@ async function reconcileMembers(term: TermContext): Promise<void> {
       servers: () => lookup.all,
       remove: (id) => autopilot.changeVoters({ kind: "remove", id }),
       featureMissingOn: (server) => gates.featureMissingOn(server),
+      hasOtherLog: (server) => hasOtherLog(term, server),
     }),
   );
   running.reconciler = scope.use(

@@ -30,6 +30,8 @@ export interface RaftPeerReconcilerOptions {
   readonly remove: (id: string) => Promise<string | undefined>;
   /** Returns a feature of the state that the server does not know. */
   readonly featureMissingOn: (server: KnownServer) => MissingFeature | undefined;
+  /** Whether a server without a cluster ID has the log of another cluster. Default: never. */
+  readonly hasOtherLog?: (server: KnownServer) => Promise<boolean>;
 }
 
 export class RaftPeerReconciler implements Disposable {
@@ -106,6 +108,16 @@ export class RaftPeerReconciler implements Disposable {
     }
     // A server with a cluster ID belongs to this cluster, because it would be foreign otherwise.
     if (tags.Bootstrap && tags.ClusterID === undefined && this.#isSecondBootstrap(id)) return;
+    if (
+      !consensus.members.some((member) => member.id === id) &&
+      (await this.#options.hasOtherLog?.(server))
+    ) {
+      logger.error(
+        "The server has the data of another cluster, and is not added as a Raft peer. To add it, start it with an empty data directory.",
+        { name },
+      );
+      return;
+    }
     for (const other of consensus.members) {
       if (other.address !== address) continue;
       if (other.id === id) return;

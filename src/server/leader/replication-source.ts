@@ -5,7 +5,7 @@
  * The source names its identity, and this datacenter stores the first one in its system metadata.
  * Each reply of the source is used only if the source still has that identity afterward.
  */
-import { messageOf, reasonOf, RollcallError } from "../../errors/index.ts";
+import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { SYSTEM_METADATA, type Command, type SourceIdentity } from "../../model/index.ts";
 import { DEFAULT_QUERY, isUnknownMethod, type Delegate } from "../../rpc/index.ts";
 import { systemMetadataCommand, type Store } from "../state/index.ts";
@@ -32,13 +32,17 @@ export class OtherSourceError extends RollcallError {
  */
 export async function ownIdentity(
   { store, apply }: Writer,
-  clusterId: string,
+  { ClusterID: clusterId, Epoch = "" }: { readonly ClusterID: string; readonly Epoch?: string },
 ): Promise<SourceIdentity> {
   const stored = store.view().systemMetadata(SYSTEM_METADATA.firstClusterId);
   if (stored === undefined) {
     await apply(systemMetadataCommand(SYSTEM_METADATA.firstClusterId, clusterId));
   }
-  return { ClusterID: stored ?? clusterId, TrustDomain: store.view().ca.publicRoots().TrustDomain };
+  return {
+    ClusterID: stored ?? clusterId,
+    Epoch,
+    TrustDomain: store.view().ca.publicRoots().TrustDomain,
+  };
 }
 
 /**
@@ -59,8 +63,8 @@ export function sourceDelegate(
       const known = stored === undefined ? identity : (JSON.parse(stored) as SourceIdentity);
       if (!isSameSource(known, identity)) throw new OtherSourceError(source);
 
-      const { ClusterID, TrustDomain } = identity;
-      const next = JSON.stringify({ ClusterID: ClusterID || known.ClusterID, TrustDomain });
+      const { ClusterID, Epoch } = identity.ClusterID === "" ? known : identity;
+      const next = JSON.stringify({ ClusterID, Epoch, TrustDomain: identity.TrustDomain });
       if (next !== stored) await apply(systemMetadataCommand(key, next));
       return reply;
     },
@@ -70,7 +74,7 @@ export function sourceDelegate(
 /** Compares the cluster IDs, or else the trust domains, which are all that older servers report. */
 function isSameSource(known: SourceIdentity, current: SourceIdentity): boolean {
   if (known.ClusterID !== "" && current.ClusterID !== "") {
-    return known.ClusterID === current.ClusterID;
+    return known.ClusterID === current.ClusterID && known.Epoch <= current.Epoch;
   }
   return known.TrustDomain === "" || known.TrustDomain === current.TrustDomain;
 }
@@ -88,12 +92,12 @@ async function readIdentity(
   try {
     const query = { ...DEFAULT_QUERY, Datacenter };
     const { value } = await delegate.call("ConnectCA.Roots", query, options);
-    return { ClusterID: "", TrustDomain: value.TrustDomain };
+    return { ClusterID: "", Epoch: "", TrustDomain: value.TrustDomain };
   } catch (error) {
     if (!lacksAuthority(error)) throw error;
-    return { ClusterID: "", TrustDomain: "" };
+    return { ClusterID: "", Epoch: "", TrustDomain: "" };
   }
 }
 
 const lacksAuthority = (error: unknown): boolean =>
-  reasonOf(error) === "mesh-disabled" || messageOf(error).includes("CA has not finished");
+  reasonOf(error) === "mesh-disabled" || reasonOf(error) === "ca-not-ready";

@@ -21,6 +21,7 @@ import type { ServerUsage } from "../usage/index.ts";
  */
 const PREPARE_TIMEOUT_MS = 1000;
 const LIMITS = { timeoutMs: 2000 };
+const OTHER_CLUSTER = "it belongs to another cluster";
 const NO_ROLE = { IsSender: false, BlindReason: "", IsNotifierStarting: false };
 
 type ReportOptions = ServerSetup &
@@ -47,7 +48,8 @@ export async function reportServers(
   const replies = [...lookup.all, ...foreign]
     .filter(({ name }) => name !== config.nodeName)
     .map((server) => reportOther(options, request, server));
-  const reports = (await Promise.all([reportSelf(options), ...replies])).flat();
+  const outside = pool.otherClusters().map((server) => reportOutside(options, server));
+  const reports = (await Promise.all([reportSelf(options), ...replies, ...outside])).flat();
   return reports.toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
 }
 
@@ -60,7 +62,7 @@ async function reportOther(
   try {
     const OtherLeader = await findOtherLeader(options, server);
     if (OtherLeader !== "" || server.status === "foreign") {
-      return [{ ...empty, OtherLeader, Error: "it belongs to another cluster" }];
+      return [{ ...empty, OtherLeader, Error: OTHER_CLUSTER }];
     }
     if (runsConsul(server)) return [{ ...empty, Error: "it runs Consul" }];
 
@@ -69,6 +71,28 @@ async function reportOther(
   } catch (error) {
     return [{ ...empty, Error: messageOf(error) }];
   }
+}
+
+/** Reports a server outside the gossip pool, but only while it follows another leader. */
+async function reportOutside(
+  options: ReportOptions,
+  server: KnownServer,
+): Promise<readonly ServerReport[]> {
+  const { leader } = options.consensus;
+  const foreign = { ...server, status: "foreign" } as const;
+  const OtherLeader = await findOtherLeader(options, foreign).catch(() => "");
+  if (OtherLeader === "" || OtherLeader === leader?.address) return [];
+  // A server of this cluster can have the same name.
+  const Name = `${server.name} at ${server.address}`;
+  return [
+    {
+      ...zeroValue(ServerReport),
+      Name,
+      Address: server.address,
+      OtherLeader,
+      Error: OTHER_CLUSTER,
+    },
+  ];
 }
 
 /**

@@ -17,6 +17,14 @@ export interface ServerPool {
    * know, without joining them. Addresses that do not answer in time are omitted.
    */
   askJoinAddresses(signal: AbortSignal): Promise<readonly KnownServer[]>;
+  /** Returns the live servers that the agent on a host knows, without joining it. */
+  askAgent(host: string, signal: AbortSignal): Promise<readonly KnownServer[]>;
+  /** Joins the agent on a host, in the background. */
+  joinAgent(host: string): void;
+  /** Makes the next start set the Raft data aside, and join the agent on a host. */
+  setDataAsideAtStart(host: string): Promise<void>;
+  /** Returns the servers of other clusters that this agent has met lately outside its pool. */
+  otherClusters(): readonly KnownServer[];
   /** Removes the tag `bootstrap`, because a leader does not add a second server with that tag. */
   withdrawBootstrap(): void;
   /** Returns the error text if the pool has refused a live server because of its version. */

@@ -4,11 +4,16 @@
  */
 import { runSteps } from "../../collections/index.ts";
 import type { Command } from "../../model/index.ts";
-import { withoutDiskDeadlines } from "../../platform/index.ts";
+import { pause, withoutDiskDeadlines } from "../../platform/index.ts";
 import { StreamTransport } from "../../raft/index.ts";
 import { outcomeOf, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
 import { Bootstrapper } from "../consensus/bootstrapper.ts";
-import { inMemoryConsensus, type Consensus } from "../consensus/consensus.ts";
+import {
+  HEARTBEAT_INTERVAL_MS,
+  inMemoryConsensus,
+  type Consensus,
+} from "../consensus/consensus.ts";
+import { FormerCluster } from "../consensus/former-cluster.ts";
 import { monitorCpuStarvation } from "../monitoring/cpu-starvation.ts";
 import { valueOf, type EndpointContext } from "../endpoints/index.ts";
 import { FeatureGates, trackUnprovenServers, runsRollcall } from "../gates/feature-gates.ts";
@@ -27,6 +32,8 @@ const PEERS_TIMEOUT_MS = 5000;
 export interface RaftParts {
   readonly consensus: Consensus;
   readonly transport: StreamTransport;
+  /** Undefined for a development server. */
+  readonly formerCluster: FormerCluster | undefined;
   readonly fsm: Fsm;
   readonly history: History;
   readonly purger: Purger;
@@ -53,7 +60,11 @@ export function createRaft(
   const { platform, logger, meter, config, scope, self, lookup, metrics, onFailure } = setup;
   const { store } = state;
   const fsm = createStoreFsm(setup, state, onApplied);
-  const transport = createTransport(setup, () => consensus);
+  const transport = createTransport(
+    setup,
+    () => consensus,
+    (host) => formerCluster?.check(host),
+  );
   const applyCommand = metrics.timeFsmApply(fsm.applyCommand);
 
   const consensus: Consensus = config.devMode
@@ -78,6 +89,10 @@ export function createRaft(
         requestReadIndex: createReadIndexRequest(setup, rpc),
         onFailure: (error) => onFailure(`raft has failed: ${error.message}`),
       });
+  const formerCluster: FormerCluster | undefined =
+    consensus instanceof RaftConsensus
+      ? scope.use(new FormerCluster(setup, consensus, rpc))
+      : undefined;
   const history: History = recordHistory(setup, store, consensus);
   setup.rules.observe?.(consensus);
   scope.use(metrics.countStateChanges(consensus));
@@ -85,6 +100,7 @@ export function createRaft(
   return {
     consensus,
     transport,
+    formerCluster,
     fsm,
     history,
     purger: createPurger(setup, store, consensus, history),
@@ -95,20 +111,24 @@ export function createRaft(
       peerIds: () => consensus.members.map(({ id }) => id),
       isUnproven: trackUnprovenServers(consensus, scope),
     }),
-    remoteLeader: () => {
-      const { leader } = consensus;
-      if (leader === undefined || leader.id === self.id) return undefined;
-      const known = lookup.byId(leader.id);
-      return {
-        name: known?.name ?? leader.id,
-        address: leader.address,
-        ...(known && { tags: known.tags }),
-      };
-    },
+    remoteLeader: () => remoteLeaderOf(setup, consensus),
     hasReadIndex: () => {
       const { leader } = consensus;
       return leader !== undefined && leader.id !== self.id && runsRollcall(lookup.byId(leader.id));
     },
+  };
+}
+
+function remoteLeaderOf(
+  { self, lookup }: ServerSetup,
+  { leader }: Consensus,
+): RemoteServer | undefined {
+  if (leader === undefined || leader.id === self.id) return undefined;
+  const known = lookup.byId(leader.id);
+  return {
+    name: known?.name ?? leader.id,
+    address: leader.address,
+    ...(known && { tags: known.tags }),
   };
 }
 
@@ -161,6 +181,7 @@ function createStoreFsm(
 function createTransport(
   { platform, logger, config, tls, scope, self, lookup }: ServerSetup,
   consensus: () => Consensus,
+  onUnknown: (host: string) => void,
 ): StreamTransport {
   const members = (): Consensus["members"] => consensus().members;
   // No other server of this cluster can lead or campaign then. A request would come from another
@@ -179,6 +200,7 @@ function createTransport(
       hasAddress: (id, host) => lookup.hasAddress(id, host) && isMember(id),
       isInCluster: (id, host) => lookup.hasAddress(id, host) && lookup.shareClusterId(id, self.id),
       isKnown: (id) => (lookup.isKnown(id) && !leadsAlone()) || isMember(id),
+      onUnknown,
     }),
   );
   scope.use(tls.onChange("dialer", () => transport.replaceConnections()));
@@ -219,9 +241,24 @@ export async function bootstrapCluster(
   { platform, logger, config, self, lookup, pool, scope }: ServerSetup,
   consensus: RaftConsensus,
   rpc: RpcPool,
+  formerCluster: FormerCluster | undefined,
 ): Promise<Bootstrapper | undefined> {
   const expect = config.bootstrap ? 1 : config.bootstrapExpect;
   if (expect === 0 || (expect > 1 && config.isReadReplica)) return undefined;
+
+  const { startJoin, retryJoin } = config.gossip.lan;
+  const hasJoinAddresses = startJoin.length + retryJoin.length > 0;
+  // A first server's only join address can be its own. If it has lost its data, then the next
+  // heartbeat of its leader is the only sign of its cluster.
+  const waitMs =
+    expect === 1 && hasJoinAddresses && consensus.isNew ? 2 * HEARTBEAT_INTERVAL_MS : 0;
+  const heartbeatAt = platform.clock.now() + waitMs;
+  const findServers = async (signal: AbortSignal) => {
+    const reported = await pool.askJoinAddresses(signal);
+    const restMs = heartbeatAt - platform.clock.now();
+    if (restMs > 0) await pause(platform.clock, restMs, signal);
+    return [...reported, ...((await formerCluster?.findLeader()) ?? [])];
+  };
 
   const args = { Datacenter: config.datacenter };
   const bootstrapper = scope.use(
@@ -232,7 +269,7 @@ export async function bootstrapCluster(
       expect,
       consensus,
       servers: () => lookup.all,
-      askJoinAddresses: (signal) => pool.askJoinAddresses(signal),
+      askJoinAddresses: findServers,
       peersOf: ({ name, address }) =>
         rpc.call({ name, address }, "Status.Peers", args, { timeoutMs: PEERS_TIMEOUT_MS }),
       onExistingCluster: () => pool.withdrawBootstrap(),
@@ -241,8 +278,7 @@ export async function bootstrapCluster(
 
   // The start of the agent does not wait for other machines.
   const checking = bootstrapper.check();
-  const { startJoin, retryJoin } = config.gossip.lan;
-  if (startJoin.length + retryJoin.length === 0) await checking;
+  if (!hasJoinAddresses) await checking;
   return bootstrapper;
 }
 

@@ -108,7 +108,7 @@ export function createEndpointContext(
       identity: () =>
         ownIdentity(
           { store: state.store, apply: writes.applyOrThrow },
-          setup.lookup.byId(setup.nodeId)?.tags.ClusterID ?? setup.nodeId,
+          { ClusterID: setup.nodeId, ...setup.lookup.byId(setup.nodeId)?.tags },
         ),
     },
     reports: createReports(setup, options),

@@ -152,6 +152,7 @@ const REQUESTS: Readonly<Record<string, readonly [suffix: string, body?: unknown
   "PUT /v1/txn": ["", [{ KV: { Verb: "get", Key: "x" } }]],
   "PUT /v1/coordinate/update": ["", { Node: "x", Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0] } }],
   "DELETE /v1/operator/raft/peer": ["?id=x"],
+  "PUT /v1/operator/replication/accept": ["?from=dc2"],
   "PUT /v1/operator/autopilot/configuration": ["", {}],
   "POST /v1/discovery-chain/:service": ["x", {}],
   "PUT /v1/config": ["", { Kind: "service-defaults", Name: "x" }],

@@ -10,7 +10,7 @@ import { createTestHost } from "../../../src/cli/testkit.ts";
 // Before the simulated clock starts: loading takes real time.
 import "../../../src/server/ca/index.ts";
 
-const [SOURCE, COPY] = ["10.0.1.1", "10.0.2.1"];
+const [SOURCE, SPARE, COPY] = ["10.0.1.1", "10.0.1.2", "10.0.2.1"];
 const COMMON = `server = true bootstrap = true primary_datacenter = "dc1" connect { enabled = true }
   ports { grpc_tls = -1 } retry_interval_wan = "2s" acl { enabled = true enable_token_replication = true
   tokens { initial_management = "root" replication = "root" default = "root" } }`;
@@ -52,6 +52,7 @@ async function loseSource() {
   const before = await readCopy();
   const backup = await dc.saveSnapshot(SOURCE);
   await dc.stop(SOURCE);
+  await dc.copyDisk(SOURCE, SPARE);
   dc.eraseDisk(SOURCE);
   await startSource();
   await dc.send(SOURCE, "PUT /v1/kv/config/a", "new");
@@ -66,7 +67,7 @@ async function loseSource() {
     await dc.clock.until(runCli(args.toSpliced(args[0] === "status" ? 1 : 2, 0, flag), host));
     return output.stdout + output.stderr;
   };
-  return { ...dc, before, backup, readCopy, run };
+  return { ...dc, before, backup, readCopy, run, startSource };
 }
 const DENY = '{"Action":"deny"}';
 
@@ -81,6 +82,14 @@ test("a copy stays as it is, until its source is restored", async () => {
   await dc.clock.run(130_000);
   expect(await dc.readCopy()).toEqual({ ...dc.before, keys: [btoa("old")] });
   expect(await dc.run("status")).toMatch(/Replication +ok/);
+
+  // The old server has the same data as the backup, and must not bring the deleted key back.
+  await dc.stop(SOURCE);
+  await dc.copyDisk(SPARE, SOURCE);
+  await dc.startSource();
+  await dc.clock.run(60_000);
+  expect((await dc.readCopy()).keys).toHaveLength(1);
+  expect(await dc.run("status")).toContain("dc1 is not the cluster");
 });
 
 test("a copy follows a new source that an operator has accepted", async () => {

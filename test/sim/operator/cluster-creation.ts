@@ -235,7 +235,10 @@ class CreationRun {
 
   #check(): void {
     for (const { agent, consensus, keys, hasBootstrappedAlone } of this.#disks) {
-      if (agent?.exitMessage) this.#violations.push(`${agent.name} exited: ${agent.exitMessage}`);
+      const mayExit = hasBootstrappedAlone && agent?.exitMessage?.includes("sets its data aside");
+      if (agent?.exitMessage && !mayExit) {
+        this.#violations.push(`${agent.name} exited: ${agent.exitMessage}`);
+      }
       // After a restart, a server applies its log once it has a leader.
       if (!agent?.isCurrent || consensus?.leader === undefined || hasBootstrappedAlone) continue;
       if (consensus.appliedTerm !== consensus.term) continue;

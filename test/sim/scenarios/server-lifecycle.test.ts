@@ -163,6 +163,8 @@ test("a server that restarts as a client loses its vote and its service", async 
   expect(instances.map(({ Node }) => Node)).toEqual(["s1", "s2"]);
 });
 
+// Without join addresses, such a server asks to exit (two-clusters.test.ts). Here it keeps running,
+// as a server of an earlier version does.
 describe.each([
   ["a new node ID", BOOTSTRAP],
   ["its node ID", `${BOOTSTRAP} ${FIXED_ID}`],

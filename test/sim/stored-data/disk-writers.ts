@@ -57,7 +57,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
 
   // The data directory of a server.
   stored("agent/start/last-seen", 1, SERVER, "server_metadata.json"),
-  stored("agent/pools/cluster-file", 1, FOLLOWER, "raft/cluster-id"),
+  stored("agent/pools/cluster-file", 3, FOLLOWER, "raft/cluster-id"),
   stored("config/raft-node-id", 1, SERVER, "raft/node-id"),
   stored("raft/last-contact", 1, FOLLOWER, "raft/last-contact.json"),
   stored("raft/repair/damage-mark", 1, DAMAGED, "raft/damage{,-copy}.json"),

@@ -106,20 +106,13 @@ export class ProcedureCluster implements AsyncDisposable {
     if (error !== undefined) throw new Error(error);
   }
 
-  /**
-   * Waits until `rollcall status` says that a server belongs to another cluster.
-   *
-   * @returns false for Consul, which has no such report
-   */
-  async reportsOtherCluster({ name }: AgentProcess): Promise<boolean> {
-    if (this.#implementation !== "rollcall") return false;
+  /** Waits for a wiped server. Rollcall exits to set its data aside, and is started again. */
+  async superviseUntilReady(server: AgentProcess): Promise<void> {
+    if (this.#implementation !== "rollcall") return this.waitUntilReady(server);
 
-    await eventually(
-      `the status names the cluster of ${name}`,
-      () => run([PROGRAMS.rollcall, "status", `-http-addr=${this.oldestServer.address}:8500`]),
-      ({ stdout }) => new RegExp(`${name}\\b.*another cluster`).test(stdout),
-    );
-    return true;
+    await eventually(`${server.name} has exited`, async () => !server.isRunning, Boolean);
+    await this.stop(server);
+    return this.waitUntilReady(this.restart(server));
   }
 
   /** Returns the running servers, with the leader at the end. */

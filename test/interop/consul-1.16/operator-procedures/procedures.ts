@@ -100,19 +100,11 @@ export const PROCEDURES: readonly ProcedureRow[] = [
         dataDirectory: createDirectory(),
         joinsOthers: false,
       });
-      await cluster.waitUntilReady(empty);
+      await cluster.superviseUntilReady(empty);
 
       const client = cluster.start({ role: "client" });
       const readKey = () => client.request(`/v1/kv/${cluster.keys[0]}`);
       await eventually("the client reads a key", readKey, ({ status }) => status === 200);
-
-      // Rollcall refuses to merge two clusters, so the operator must wipe the server again.
-      if (await cluster.reportsOtherCluster(empty)) {
-        await restartWith(() => ({ dataDirectory: createDirectory(), joinsOthers: true }))(
-          cluster,
-          empty,
-        );
-      }
     }),
   ],
   [

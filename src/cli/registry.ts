@@ -497,6 +497,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Creates a service's policy and token file, or rotates its token",
     load: async () => (await import("./secure/add-service.ts")).secureAddService,
   },
+  "secure add-user": {
+    synopsis: "Creates a certificate and a token for a person",
+    load: async () => (await import("./secure/add-user.ts")).secureAddUser,
+  },
   "secure create-tokens": {
     synopsis: "Creates the tokens referenced in the agents' files",
     load: async () => (await import("./secure/create-tokens.ts")).secureCreateTokens,
@@ -525,6 +529,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Installs, configures, upgrades or restores the machines over SSH",
     load: async () => (await import("./secure/push/push.ts")).securePush,
   },
+  "secure remove": {
+    synopsis: "Removes a machine, person or service, and revokes its access",
+    load: async () => (await import("./secure/remove.ts")).secureRemove,
+  },
   "secure renew": {
     synopsis: "Renews the certificates created by secure init",
     load: async () => (await import("./secure/renew.ts")).secureRenew,
@@ -532,6 +540,10 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   "secure rotate-backup-keys": {
     synopsis: "Replaces the keys that encrypt the backups",
     load: async () => (await import("./backup/rotate-backup-keys.ts")).secureRotateBackupKeys,
+  },
+  "secure rotate-ca": {
+    synopsis: "Replaces the agent CA in three steps",
+    load: async () => (await import("./secure/rotate-ca.ts")).secureRotateCa,
   },
   "secure upgrade": {
     synopsis: "Converts a secure directory from Rollcall 3.0.0",

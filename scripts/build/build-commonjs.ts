@@ -21,7 +21,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
  * The dependencies that exist only as ES modules, so the CommonJS files must contain their code.
  * They also contain each file that is imported by a path within a package, such as `jose/errors`.
  */
-const ES_MODULES_ONLY = ["modern-tar"];
+const ES_MODULES_ONLY = ["age-encryption", "modern-tar"];
 
 for (const folder of [join(root, "client"), root]) {
   const { exports, dependencies = {} }: Manifest = JSON.parse(

@@ -312,6 +312,7 @@ test(
   async () => {
     const chart = await renderChart(
       "--set=networkPolicy.blockedRanges={169.254.169.254/32},servers.config.backup.s3=s3://b",
+      "--set=servers.config.backup.public_keys={age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p}",
     );
     const ipBlock = { cidr: "0.0.0.0/0", except: ["169.254.169.254/32"] };
     const spec = {

@@ -275,7 +275,7 @@ test("backup.interval, backup.retain and backup.path determine the backups of th
   expect(Gauges.find(({ Name }) => Name.endsWith("backup.failed"))?.Value).toBe(0);
 
   const url = "s3://bucket?endpoint=http://127.0.0.1:1";
-  await using failing = await startSingleServer(`backup { s3 = "${url}" }`);
+  await using failing = await startSingleServer(`backup { s3 = "${url}", encrypt = false }`);
   await failing.platform.clock.run(60_000);
   expect(await failing.get("/v1/operator/backup")).toMatchObject({ Healthy: false, Location: url });
 });

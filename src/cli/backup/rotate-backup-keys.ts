@@ -1,5 +1,6 @@
 /** `rollcall secure rotate-backup-keys`: replaces both keys of the backups. */
-import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
+import { basename } from "node:path";
+import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { authorityFlag } from "../secure/certificates/index.ts";
 import {
   changeDirectory,
@@ -24,13 +25,11 @@ Usage: rollcall secure rotate-backup-keys [options] [DIRECTORY]
       $ rollcall secure push`,
   flags: [authorityFlag, directoryFlag],
   async run(context) {
-    const { args, flags, platform, stdout } = context;
+    const { args, platform, stdout } = context;
     const { disk } = platform;
     checkArgumentCount(args, 1);
     const root = await findClusterDirectory(context, args[0]);
-    const authority = flags.text("authority") || `${root}/authority`;
-    const locate = (name: string): string =>
-      name === RECOVERY_BACKUP_KEY ? authority + name.slice(name.indexOf("/")) : `${root}/${name}`;
+    const authority = authorityOf(context, root);
 
     await changeDirectory(platform, root, async (directory) => {
       requireUpgraded(directory);
@@ -40,16 +39,10 @@ Usage: rollcall secure rotate-backup-keys [options] [DIRECTORY]
           `${authority} is missing or empty. Pass the CA's directory with -authority.`,
         );
       }
-      const earlier = new Map<string, string>();
-      for (const name of [RECOVERY_BACKUP_KEY, OPERATOR_BACKUP_KEY]) {
-        earlier.set(name, await readOptionalFile(disk, locate(name)));
-      }
-      for (const [name, text] of await createBackupKeyFiles(platform, earlier)) {
-        await writeFile(disk, locate(name), text);
-      }
+      await addBackupKeys(context, root);
     });
 
-    stdout(`Added new keys to ${locate(OPERATOR_BACKUP_KEY)} and ${locate(RECOVERY_BACKUP_KEY)}.
+    stdout(`Added new keys to backup-key.txt in ${root}/operator and in ${authority}.
 
 Next:
   1. Replace all copies of these two files. The old copies can't open new backups.
@@ -58,3 +51,24 @@ Next:
     return 0;
   },
 };
+
+const authorityOf = ({ flags }: CommandContext, root: string): string =>
+  flags.text("authority") || `${root}/authority`;
+
+/** Adds new keys to a `secure` directory, and keeps earlier ones. Call it in `changeDirectory`. */
+export async function addBackupKeys(context: CommandContext, root: string): Promise<void> {
+  const { platform } = context;
+  // The recovery key belongs beside the CA's key, wherever that is.
+  const locate = (name: string): string =>
+    name === RECOVERY_BACKUP_KEY
+      ? `${authorityOf(context, root)}/${basename(name)}`
+      : `${root}/${name}`;
+
+  const earlier = new Map<string, string>();
+  for (const name of [RECOVERY_BACKUP_KEY, OPERATOR_BACKUP_KEY]) {
+    earlier.set(name, await readOptionalFile(platform.disk, locate(name)));
+  }
+  for (const [name, text] of await createBackupKeyFiles(platform, earlier)) {
+    await writeFile(platform.disk, locate(name), text);
+  }
+}

@@ -10,12 +10,8 @@ import { toPlain } from "../../encoding/hcl/index.ts";
 import type { KeyPair } from "../../mesh/ca/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { publicKeyId } from "../../tls/index.ts";
-import {
-  BACKUP_KEY_SETTINGS,
-  createBackupKeyFiles,
-  OPERATOR_BACKUP_KEY,
-  RECOVERY_BACKUP_KEY,
-} from "../backup/backup-keys.ts";
+import { BACKUP_KEY_SETTINGS } from "../backup/backup-keys.ts";
+import { addBackupKeys } from "../backup/rotate-backup-keys.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import {
   issueCertificate,
@@ -32,7 +28,6 @@ import {
   isGenerated,
   parseConfig,
   prefixOf,
-  readOptionalFile,
   readTree,
   serversOf,
   writeDerivedFiles,
@@ -105,7 +100,9 @@ export async function convertDirectory(
   const edits = planEdits(directory);
 
   await replaceCertificates(context, directory, authority);
-  await addBackupKeys(context, root);
+  if ((await disk.read(`${root}/${BACKUP_KEY_SETTINGS}`)) === undefined) {
+    await addBackupKeys(context, root);
+  }
   await writeDerivedFiles(disk, { ...directory, isUpgraded: true });
   for (const [path, text] of edits) {
     if (text === "") await disk.remove(path);
@@ -151,23 +148,6 @@ async function replaceCertificates(
   for (const name of sharing) {
     await disk.remove(`${root}/${name}/tls/certificate.pem`);
     await disk.remove(`${root}/${name}/tls/key.pem`);
-  }
-}
-
-async function addBackupKeys({ flags, platform }: CommandContext, root: string): Promise<void> {
-  const { disk } = platform;
-  if ((await disk.read(`${root}/${BACKUP_KEY_SETTINGS}`)) !== undefined) return;
-  // The recovery key belongs beside the CA's key, wherever that is.
-  const pathOf = (name: string): string =>
-    name === RECOVERY_BACKUP_KEY && flags.text("authority") !== ""
-      ? flags.text("authority") + name.slice(name.indexOf("/"))
-      : `${root}/${name}`;
-  const earlier = new Map<string, string>();
-  for (const name of [RECOVERY_BACKUP_KEY, OPERATOR_BACKUP_KEY]) {
-    earlier.set(name, await readOptionalFile(disk, pathOf(name)));
-  }
-  for (const [name, text] of await createBackupKeyFiles(platform, earlier)) {
-    await writeFile(disk, pathOf(name), text);
   }
 }
 

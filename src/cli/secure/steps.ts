@@ -55,9 +55,12 @@ export function describeNextSteps(
   machines: readonly Machine[],
   needsTokens = false,
 ): string {
-  const { root, isUpgraded, directories } = directory;
+  const { root, configDir, isUpgraded, directories } = directory;
   const option = directoryOption(root);
-  const installs = machines.map(({ name, ssh }) => describeInstall(directory, name, ssh || "HOST"));
+  const installs = machines.map(
+    ({ name, ssh }) =>
+      `       rollcall secure export${option} ${name} | ${installCommand(ssh || "HOST", configDir)}\n`,
+  );
   const tokens = needsTokens ? `       rollcall secure create-tokens${option}\n` : "";
   const byHand = `install the files as root, and start or reload the agents:\n${installs.join("")}${tokens}`;
   if (!isUpgraded) {
@@ -181,7 +184,3 @@ because all rollcall secure commands read them.
 
 export const countServers = ({ length }: readonly unknown[]): string =>
   `${length} server${length === 1 ? "" : "s"}`;
-
-/** Returns the line with the command that installs a subdirectory on a machine. */
-export const describeInstall = (directory: ClusterDirectory, name: string, host: string): string =>
-  `       rollcall secure export${directoryOption(directory.root)} ${name} | ${installCommand(host, directory.configDir)}\n`;

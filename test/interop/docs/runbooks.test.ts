@@ -78,8 +78,16 @@ const CREATE_CLIENT = [
 const SPLIT_AT = "## Two agents have the same name";
 const fileOf = (page: string): string => `${page.split("_")[0]}.md`;
 
+/** Replaces a push that only reloads the servers. */
+const withoutPush = (markdown: string): string =>
+  markdown.replaceAll(
+    /^\$ rollcall secure push$/gm,
+    () =>
+      "$ for n in 1 2 3; do rollcall secure export server-$n | ssh 10.0.0.$n 'rollcall secure install && systemctl reload rollcall'; done",
+  );
+
 function read(page: string): string {
-  const text = readFileSync(new URL(fileOf(page), FOLDER), "utf8");
+  const text = withoutPush(readFileSync(new URL(fileOf(page), FOLDER), "utf8"));
   if (!page.includes("_")) return text;
   const [before, after] = text.split(SPLIT_AT);
   if (after === undefined) throw new Error(`${fileOf(page)} has no heading "${SPLIT_AT}"`);
@@ -164,7 +172,7 @@ createServer(async (request, response) => {
 test.concurrent("the steps of docs/operate/notifications.md", { tags: SHELL_TAGS }, async () => {
   const blocksIn = (heading: string): readonly Block[] =>
     blocksOf(
-      readGuide("operate/notifications", heading).replace(
+      withoutPush(readGuide("operate/notifications", heading)).replace(
         "https://chat.example",
         "http://10.0.0.99:8080",
       ),

@@ -62,7 +62,9 @@ function defineTests(first: Implementation): void {
       // Consul cannot create a cluster on request.
       writeFileSync(join(output, "cluster.json"), JSON.stringify({ format: 1, created: ["dc1"] }));
       for (const n of [1, 2, 3]) {
-        writeFileSync(join(output, `server-${n}/bootstrap.hcl`), "bootstrap_expect = 3");
+        writeFileSync(join(output, `server-${n}/bootstrap.hcl`), "bootstrap_expect = 3", {
+          mode: 0o600,
+        });
       }
     }
     servers = SERVERS.map((address, at) =>

@@ -21,7 +21,12 @@ import {
   recordWholeRecords,
 } from "./raft-scenes.ts";
 import { Recording } from "./recording.ts";
-import { recordAuthorities, recordClients, recordSecureDirectory } from "./secure-scenes.ts";
+import {
+  recordAuthorities,
+  recordClients,
+  recordSecureDirectory,
+  recordSecureRecord,
+} from "./secure-scenes.ts";
 import { recordServer } from "./server-scene.ts";
 
 const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> = {
@@ -34,6 +39,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   purged: recordPurged,
   "whole-records": recordWholeRecords,
   "secure-directory": recordSecureDirectory,
+  "secure-record": recordSecureRecord,
   authorities: recordAuthorities,
   clients: recordClients,
   apps: recordApps,

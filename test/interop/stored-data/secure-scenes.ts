@@ -1,5 +1,13 @@
 /** The directory of `rollcall secure init`, and the files of client agents that use TLS. */
-import { cpSync, mkdirSync, readFileSync, renameSync, rmdirSync, rmSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "../harness/index.ts";
 import { ALL, HOSTS, type Recording } from "./recording.ts";
@@ -67,7 +75,7 @@ export async function recordSecureDirectory(recording: Recording): Promise<void>
   await recording.request(SERVER, `DELETE acl/token/${revoked?.AccessorID}`);
   const createTokens = ["secure", "create-tokens", `-directory=${directory}`];
   await recording.command(createTokens, { code: 1 });
-  await secure("create-tokens", ["-recreate"]);
+  await secure("create-tokens", ["-recreate", "app-1"]);
   await recording.command([...addService, "-config=config/orders/", "orders"]);
   await secure("add-client", ["app-3"]);
   await secure("add-server", [FOURTH]);
@@ -76,6 +84,33 @@ export async function recordSecureDirectory(recording: Recording): Promise<void>
   const nextToken = readFileSync(`${directory}/operator/next-token`, "utf8").trim();
   await secure("replace-management-token");
   await recording.request(SERVER, "GET acl/policy/name/global-management", { token: nextToken });
+}
+
+/** The record, the intermediate CA, a person, a removed client and the operator's own files. */
+export async function recordSecureRecord(recording: Recording): Promise<void> {
+  const { directory, secure, startServer } = await initCluster(recording);
+  const server = startServer();
+  await secure("create-tokens");
+  await secure("add-client", ["-ssh=deploy@app-1.example", "app-1"]);
+  await secure("add-client", ["app-2"]);
+  await secure("add-user", ["alice"]);
+  await secure("renew");
+  await secure("remove", ["-offline", "app-2"]);
+  await secure("add-client", ["-offline", "app-3"]);
+  writeFileSync(`${directory}/server/own.hcl`, "ui = false\n");
+  await server.kill("SIGTERM");
+
+  await recording.freeze();
+  await secure("export", ["server-1"], /"own\.hcl":"[^"]*"/);
+  await secure("export", ["app-1"], /revoked_keys = \[.*?\]/);
+  await secure("export", ["app-1/tls"], /"tls\/key\.pem":"[^"]*"/);
+  await secure("upgrade", ["-offline", "-ssh=admin@"], /The SSH destination of nodes.*/);
+  startServer();
+  await secure("create-tokens", [], /Deleted the token.*\nCreated the token.*/);
+  await secure("add-client", ["app-4"], /Created the token.*/);
+  await secure("add-server", ["-offline", SECOND]);
+  await secure("issue-jwt", ["web-1"]);
+  await secure("remove", ["-offline", "alice"], /Removed.*/);
 }
 
 /** The directory of `secure init -existing`, and the authority of `rollcall tls`. */

@@ -84,6 +84,10 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("platform/saved-file", 2, APPS, "run-*.json", "upstreams/db-*.json", "upstreams/*.query-*.json"),
 
   // The files of `secure` and `tls`.
+  // This file is empty, and only its name is read.
+  neverRead("cli/secure/directory/change-directory", 3, ".awaits-tokens"),
+  stored("cli/secure/directory/change-directory", 3, "4.0.0/secure-record", "cluster.json", "cluster.hcl",
+    "intermediate-ca-key.pem", "server/*.hcl", "nodes/*/tls/*.pem", "users/*/*"),
   stored("cli/secure/directory/change-directory", 3, SECURE, "authority/*.pem", "operator/*.pem",
     "operator/environment.sh", "{server-*,client}/agent.hcl", "tls/*.pem", "*nodes/*/node.hcl", "dc2-*/agent.hcl",
     "server-*/join-*.hcl", "auto-config/agent.hcl", "auto-config/signing-key.pem", "auto-config.hcl"),

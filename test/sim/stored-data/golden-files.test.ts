@@ -48,13 +48,19 @@ const withOpenEnd = (step: Step): Step =>
     ? { ...step, stdout: step.stdout.replace(/\}\n$/, "") }
     : step;
 
+/** 3.0.0 recreated a revoked token without its name. */
+const withRecreatedName = (step: Step): Step =>
+  step.kind === "command" && step.args.at(-1) === "-recreate"
+    ? { ...step, args: [...step.args, "app-1"] }
+    : step;
+
 const isOfKind = (path: string, pattern: string): boolean => matchesGlob(path, `**/${pattern}`);
 
 test.each(listGoldenFiles())("the files of %s open whole, and without a warning", async (name) => {
   const golden = readGoldenFile(name);
   await using replay = new Replay({
     ...golden,
-    steps: golden.steps.map(withoutRollback).map(withOpenEnd),
+    steps: golden.steps.map(withoutRollback).map(withOpenEnd).map(withRecreatedName),
   });
   await replay.run();
 

@@ -106,6 +106,12 @@ test("each machine gets the operator's files for its role, its datacenter and it
   expect(await namesOf("app-2")).toEqual([...common, "node.hcl"].toSorted());
   expect((await exported(operator, "app-2")).get("agent.hcl")).toContain('datacenter = "dc2"');
 
+  await operator.write("secure/server/acl.hcl", 'acl { enabled = true, down_policy = "deny" }');
+  await exported(operator, "server-1");
+  await operator.write("secure/server/addresses.hcl", 'addresses { https = "0.0.0.0" }');
+  expect((await operator.secure("export", "server-1")).stderr).toContain(
+    "addresses.hcl sets addresses.https for server-1, but agent.hcl overrides it",
+  );
   await operator.write("secure/server/agent.hcl", "ui = false");
   expect((await operator.secure("export", "server-1")).stderr).toContain("Rename agent.hcl");
 });

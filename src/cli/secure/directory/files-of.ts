@@ -1,9 +1,11 @@
 /** Collects the files that one machine needs. */
 import { isUtf8 } from "node:buffer";
 import { createPrivateKey } from "node:crypto";
+import { toPlain, type Value } from "../../../encoding/hcl/index.ts";
 import type { Disk } from "../../../platform/index.ts";
 import { Failure, readNamedFile } from "../../base/command.ts";
 import { SIGNING_KEY_FILE } from "../auto-config-files.ts";
+import { isConfigFile, parseConfig } from "./agent-directory.ts";
 import { prefixOf, type ClusterDirectory, type Machine } from "./cluster-directory.ts";
 import { DERIVED_FILE, derivedConfig } from "./derived-files.ts";
 import { parseCertificates } from "./read-files.ts";
@@ -27,7 +29,10 @@ export async function filesOf(
     ...(await sharedFilesOf(disk, directory, role, datacenter)),
     ...(await readTree(disk, `${directory.root}/${name}`)),
   ]);
-  if (directory.isUpgraded) files.set(DERIVED_FILE, derivedConfig(directory, datacenter, role));
+  if (directory.isUpgraded) {
+    files.set(DERIVED_FILE, derivedConfig(directory, datacenter, role));
+    requireNoOverriddenSetting(name, files);
+  }
   requireNoSigningKey(name, files);
   requireMatchingKey(name, files);
   return files;
@@ -61,6 +66,30 @@ export async function sharedFilesOf(
 /** Returns whether the commands write this file of `client`, and not the operator. */
 export const isGenerated = (path: string): boolean =>
   /^(agent\.hcl|tls\/(ca|certificate|key)\.pem)$/.test(path) || path === DERIVED_FILE;
+
+/** An agent reads its files in alphabetical order, so `agent.hcl` overrides those before it. */
+function requireNoOverriddenSetting(name: string, files: ReadonlyMap<string, string>): void {
+  const settingsOf = (file: string): ReadonlyMap<string, string> =>
+    new Map(listSettings(parseConfig(file, files.get(file) ?? "")));
+  for (const file of [...files.keys()].filter((one) => isConfigFile(one) && one < "agent.hcl")) {
+    const generated = settingsOf("agent.hcl");
+    const [key] =
+      [...settingsOf(file)].find(([one, value]) => (generated.get(one) ?? value) !== value) ?? [];
+    if (key === undefined) continue;
+    throw new Failure(
+      `${file} sets ${key} for ${name}, but agent.hcl overrides it. Rename the file so that it sorts after agent.hcl.`,
+    );
+  }
+}
+
+/** Returns the single values by keys such as `acl.enabled`. Lists of values add up instead. */
+function listSettings(value: Value, path = ""): readonly (readonly [string, string])[] {
+  if (value.kind === "list") {
+    return value.items.flatMap((item) => (item.kind === "map" ? listSettings(item, path) : []));
+  }
+  if (value.kind !== "map") return [[path.slice(1), JSON.stringify(toPlain(value))]];
+  return [...value.entries].flatMap(([key, inner]) => listSettings(inner, `${path}.${key}`));
+}
 
 function requireNoSigningKey(name: string, files: ReadonlyMap<string, string>): void {
   const authorityKey = [...files.keys()].find((path) => path.endsWith("-ca-key.pem"));

@@ -64,6 +64,8 @@ export interface Agent extends AsyncDisposable {
   leave(): Promise<void>;
   /** Transfers leadership and clients to other servers. Call it before a stop without a leave. */
   handOver(): Promise<void>;
+  /** Resolves when a server has answered a request. It needs no leader and no token. */
+  pingServers(): Promise<unknown>;
 }
 
 /**
@@ -162,6 +164,7 @@ async function start(options: StartAgentOptions, scope: DisposableScope): Promis
     joinConfigured: (pool) => membership.joiner.joinOnce(pool),
     leave: departure.leaveIfSafe,
     handOver: departure.handOver,
+    pingServers: () => calls.agentDelegate.call("Status.Leader", { Datacenter: "" }),
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
 }

@@ -193,7 +193,8 @@ async function runLogged(
   }
 
   const started = running;
-  await using _reloads = await openReloadSocket(context, log, loaded, () => reload(started, log));
+  const actions = { reload: () => reload(started, log), ping: () => started.pingServers() };
+  await using _reloads = await openReloadSocket(context, log, loaded, actions);
   output.print(banner(running));
   output.startLog();
   // Testcontainers and start scripts wait for Consul's message.

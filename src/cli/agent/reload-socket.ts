@@ -9,6 +9,7 @@ import type { Duplex } from "node:stream";
 import type { LoadedConfig } from "../../config/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { DisposableScope, type Logger, type Platform } from "../../platform/index.ts";
+import { answerPing, pingSocketOf } from "./ping-socket.ts";
 import { answerPlan, planSocketOf } from "./plan-socket.ts";
 
 const OWNER_ONLY = { user: "", group: "", mode: "600" };
@@ -18,13 +19,16 @@ const OWNER_ONLY = { user: "", group: "", mode: "600" };
  * logged, because the agent works without the socket.
  *
  * @param started the configuration that the agent has loaded with the flags in `argv`
- * @param reload resolves with the text of its error, or with undefined after a success
+ * @param actions.reload resolves with the text of its error, or with undefined after a success
  */
 export async function openReloadSocket(
   agent: Readonly<{ platform: Platform; argv: readonly string[] }>,
   logger: Logger,
   started: LoadedConfig,
-  reload: () => Promise<string | undefined>,
+  {
+    reload,
+    ping,
+  }: Readonly<{ reload: () => Promise<string | undefined>; ping: () => Promise<unknown> }>,
 ): Promise<AsyncDisposable | undefined> {
   const { host, disk, network } = agent.platform;
   const path = host.env("ROLLCALL_RELOAD_SOCKET") ?? "";
@@ -44,6 +48,7 @@ export async function openReloadSocket(
   try {
     await listen(path, (stream) => stream.once("data", () => void respond(stream)));
     await listen(planSocketOf(path), (stream) => void answerPlan(stream, agent, started));
+    await listen(pingSocketOf(path), (stream) => void answerPing(stream, agent.platform, ping));
   } catch (error) {
     logger.error("Failed to open the reload socket", { path, error: messageOf(error) });
   }

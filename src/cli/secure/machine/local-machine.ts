@@ -3,6 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { messageOf } from "../../../errors/index.ts";
 import type { Platform } from "../../../platform/index.ts";
 import { publicKeyId } from "../../../tls/index.ts";
+import { askPing } from "../../agent/ping-socket.ts";
 import { askRestartKeys } from "../../agent/plan-socket.ts";
 import { Failure } from "../../base/command.ts";
 import { requireInsidePaths } from "../machine-files.ts";
@@ -134,6 +135,11 @@ export class LocalMachine implements MachineRequests {
     else await this.#restart(configDir);
     const record = await readRecord(platform.disk, configDir);
     await writeRecord(platform.disk, configDir, { ...record, pending: "nothing" });
+  }
+
+  async pingServers(): Promise<string> {
+    if (!(await readUnit(this.#platform)).isRunning) return "it isn't running";
+    return await askPing(this.#platform, RELOAD_SOCKET);
   }
 
   readLog(): Promise<string> {

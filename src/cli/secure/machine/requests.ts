@@ -102,6 +102,8 @@ export interface MachineRequests {
    * resolves when the agent has opened its ports, which can be before it has joined or caught up.
    */
   activate(request: OnMachine & Readonly<{ action: AgentAction }>): Promise<void>;
+  /** Returns why the agent can't reach a server; "" if it can, or if it is too old to tell. */
+  pingServers(request: OnMachine): Promise<string>;
   /** Returns the end of the agent's log. */
   readLog(request: OnMachine): Promise<string>;
   /**

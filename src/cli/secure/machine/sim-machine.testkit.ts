@@ -113,12 +113,10 @@ export class SimMachine {
 
     const argv = [CONFIG_FLAG, `-bind=${agent.host}`];
     const started = await loadConfig({ argv, platform });
-    this.#sockets = await openReloadSocket(
-      { platform, argv },
-      noLogger,
-      started,
-      async () => undefined,
-    );
+    this.#sockets = await openReloadSocket({ platform, argv }, noLogger, started, {
+      reload: async () => undefined,
+      ping: () => agent.agent.pingServers(),
+    });
     return true;
   }
 

@@ -4,6 +4,7 @@
  */
 import { createUuid } from "../../../model/index.ts";
 import { Failure } from "../../base/command.ts";
+import { timeoutMsOf } from "../acl-connection.ts";
 import { recordInstalledKeys } from "../certificates/index.ts";
 import { createDatacenters } from "../create-cluster.ts";
 import { readDirectory, revokedKeysOf, updateRecord } from "../directory/index.ts";
@@ -14,11 +15,14 @@ import { hasChanges, type Problem, type Push, type Target } from "./read-machine
 import { forgetDestination, prune, retire } from "./removed-machines.ts";
 import { rollServers } from "./roll-servers.ts";
 import { saveBackup } from "./save-backup.ts";
-import { Unreachable } from "./ssh-session.ts";
+import { Unreachable, type SshSession } from "./ssh-session.ts";
 import { CONCURRENCY, mapConcurrently } from "./ssh-sessions.ts";
+import { waitFor } from "./wait-for.ts";
 
 /** Apps can't reach their agent while it restarts, so only this share restarts at once. */
 const RESTARTING_SHARE = 0.1;
+/** The time for which a restore waits for the clients to find the new servers. */
+const JOIN_TIMEOUT_MS = 15_000;
 
 /**
  * Returns what has kept a machine or a datacenter from its desired state without stopping the push.
@@ -43,26 +47,49 @@ export async function applyPlan(push: Push, plan: PushPlan): Promise<readonly Pr
     targets.filter(({ machine }) => !problems.some(({ name }) => name === machine.name));
 
   problems.push(...(await changeClients(push, early, pushId)));
-  for (const { group, backup } of datacenters) {
-    if (backup !== undefined) await group.waitUntilJoined(nodesOf(reached(early)));
-  }
+  await findCutOff(push, reached(early), JOIN_TIMEOUT_MS);
   problems.push(...(await createClustersAndTokens(push, datacenters)));
   problems.push(...(await changeClients(push, late, pushId)));
   await recordKeys(push, reached(plan.targets));
 
   for (const datacenter of datacenters) {
-    const { group, servers, clients: own } = datacenter;
+    const { group, servers } = datacenter;
     await finishRemovals(push, datacenter);
-    const lack =
-      (await group.waitUntilCaughtUp(nodesOf(servers), { needsVote: true })) ??
-      (await group.waitUntilJoined(nodesOf(reached(own))));
+    const nodes = servers.map(({ machine }) => machine.node);
+    const lack = await group.waitUntilCaughtUp(nodes, { needsVote: true });
     if (lack !== undefined) problems.push({ name: group.datacenter, text: `${lack}.` });
   }
-  return problems;
+  const unproven = reached(clients).filter(({ isConnected }) => !isConnected);
+  return [...problems, ...(await findCutOff(push, unproven, timeoutMsOf(push.context)))];
 }
 
-const nodesOf = (targets: readonly Target[]): string[] =>
-  targets.map(({ machine }) => machine.node);
+/** Returns the clients that reach no server within a time, which they all share. */
+async function findCutOff(push: Push, clients: readonly Target[], timeoutMs: number) {
+  const { context, sessions } = push;
+  const { clock } = context.platform;
+  const endMs = clock.now() + timeoutMs;
+  const found = await mapConcurrently(clients, async (target): Promise<Problem[]> => {
+    const { name, ssh } = target.machine;
+    try {
+      const session = await sessions.open(ssh);
+      await session.serve(target.delivery.upload);
+      const text = await waitFor(context, endMs - clock.now(), () => ping(session, target));
+      return text === undefined ? [] : [{ name, text: `${text}.` }];
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      return [{ name, text: error.message }];
+    } finally {
+      await sessions.release(ssh);
+    }
+  });
+  return found.flat();
+}
+
+/** Asks the client itself, because the member list is slow to show that it is cut off. */
+async function ping(session: SshSession, { machine, desired }: Target) {
+  const reason = await session.call("pingServers", { configDir: desired.configDir });
+  return reason === "" ? undefined : `${machine.node} can't reach a server: ${reason}`;
+}
 
 /**
  * Adds a new ID to the directory before any machine gets it, so that an interrupted push doesn't
@@ -108,8 +135,16 @@ async function changeClients(
         skipped.push({ name, text: error.message });
       }),
     );
-    // Clients of the previous version work with the new servers.
-    if (session) await changeMachine(push, session, target, { pushId, mayRestoreExecutable: true });
+    if (session !== undefined) {
+      const verify = () => waitFor(push.context, undefined, () => ping(session, target));
+      await changeMachine(push, session, target, {
+        pushId,
+        // Clients of the previous version work with the new servers.
+        mayRestoreExecutable: true,
+        // A client that was cut off before is reported at the end, and holds up no other.
+        ...(target.isConnected && { verify }),
+      });
+    }
     await push.sessions.release(ssh);
     return session !== undefined;
   };

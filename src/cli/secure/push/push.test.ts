@@ -5,6 +5,7 @@ import { CLIENT, SERVERS, SimFleet } from "./testkit.ts";
 const RELOADS = 'log_level = "debug"\n';
 const RESTARTS = "ports { dns = 8653 }\n";
 const OWN_FILE = "/etc/rollcall.d/own.hcl";
+const SLOW = { tags: "extended" };
 
 async function leaderOf(fleet: SimFleet): Promise<string> {
   return (JSON.parse(await fleet.request("GET /v1/status/leader")) as string).replace(":8300", "");
@@ -109,7 +110,7 @@ test("a server that can't start gets its old files back, and no other machine is
   ]);
 });
 
-test("a server that starts but stays behind stops this push and the next", async () => {
+test("a server that starts but stays behind stops this push and the next", SLOW, async () => {
   const servers = [...SERVERS, "10.0.0.4", "10.0.0.5"];
   await using fleet = await SimFleet.running(servers);
   fleet.failsStart = ({ agent }) => {
@@ -127,7 +128,26 @@ test("a server that starts but stays behind stops this push and the next", async
   expect(fleet.starts).toHaveLength(1);
 });
 
-test("a dead server stops a restart, but no reload", async () => {
+test("a client that its restart cuts off stops the push, and fails the next", async () => {
+  await using fleet = await SimFleet.bare([SERVERS[0]]);
+  fleet.add("10.0.1.2");
+  await fleet.secure("add-client", "-ssh=10.0.1.2", "app-2");
+  await fleet.pushAll();
+  fleet.starts.length = 0;
+  fleet.failsStart = ({ agent }) => {
+    fleet.world.links.partition([agent.host], [SERVERS[0]], 8300);
+    return false;
+  };
+  await fleet.operator.write("secure/client/own.hcl", RESTARTS);
+  for (const names of [[], ["app-1"]]) {
+    const { exitCode, stderr } = await fleet.push(["-yes", "-timeout=5s", ...names]);
+    expect(exitCode).toBe(1);
+    expect(stderr).toContain("app-1 can't reach a server");
+  }
+  expect(fleet.starts).toEqual([CLIENT]);
+});
+
+test("a dead server stops a restart, but no reload", SLOW, async () => {
   await using fleet = await SimFleet.running();
   fleet.destroy(SERVERS[0]);
   await fleet.operator.write("secure/server/own.hcl", RESTARTS);
@@ -236,7 +256,7 @@ describe("-release", () => {
     expect(await fleet.push(["-dry-run", "-release=release"])).toMatchObject({ exitCode: 0 });
   });
 
-  test("puts an executable back only while another server runs it", async () => {
+  test("puts an executable back only while another server runs it", SLOW, async () => {
     await using fleet = await SimFleet.running();
     await fleet.writeRelease("next");
     const pushUntil = async (count: number): Promise<string> => {

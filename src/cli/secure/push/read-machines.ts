@@ -35,6 +35,8 @@ export interface Target {
   readonly delivery: Delivery;
   readonly desired: DesiredState;
   readonly plan: MachinePlan;
+  /** Whether it is a client whose agent reaches a server. */
+  readonly isConnected: boolean;
 }
 
 /** Something that went wrong, in whole sentences. */
@@ -99,15 +101,15 @@ export async function readMachines(push: Push, selected: readonly Machine[]): Pr
   /** A machine that can't take part is skipped, and any other failure is a refusal. */
   const attempt = async <T>(machine: Machine, step: (session: SshSession) => Promise<T>) => {
     const { name, ssh, role } = machine;
-    let isConnected = false;
+    let isOpen = false;
     try {
       if (ssh === "") throw new Unreachable(describeMissingDestination(machine));
       const session = await (role === "server" ? sessions.hold(ssh) : sessions.open(ssh));
-      isConnected = true;
+      isOpen = true;
       return [await step(session)];
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      const isRefusal = isConnected ? !(error instanceof Unreachable) : isLocked(error);
+      const isRefusal = isOpen ? !(error instanceof Unreachable) : isLocked(error);
       if (isRefusal) refusals.push({ name, text: error.message });
       else if (selected.includes(machine)) skipped.push({ name, text: error.message });
       serverFacts.delete(name);
@@ -153,8 +155,12 @@ export async function readMachines(push: Push, selected: readonly Machine[]): Pr
       const revoked = [...ofServers, ...found.state.revokedKeys];
       const desired = await desiredStateOf(push, machine, found.delivery, revoked);
       const plan = await session.call("plan", desired);
-      if (plan.refusals.length > 0) throw refusalOf(push, { machine, ...found, desired, plan });
-      return { machine, ...found, desired, plan };
+      const { configDir } = desired;
+      const isConnected =
+        machine.role === "client" && (await session.call("pingServers", { configDir })) === "";
+      const target = { machine, ...found, desired, plan, isConnected };
+      if (plan.refusals.length > 0) throw refusalOf(push, target);
+      return target;
     }),
   );
   return { targets: targets.flat(), skipped, refusals, serverFacts, revokedKeys: [...revokedKeys] };

@@ -46,9 +46,12 @@ export async function rollServers(push: Push, plan: DatacenterPlan, pushId: stri
   };
 
   // The new files revoke a removed server's key, which would cut that server off like a stop.
-  for (const { former, remains } of removals) {
-    if (former.role !== "server" || remains.kind !== "running") continue;
-    await guard(former.node, "stop");
+  const members = await group.readMembers();
+  for (const former of push.directory.record.removed) {
+    if (former.role !== "server" || former.datacenter !== group.datacenter) continue;
+    const isRunning = removals.find((one) => one.former === former)?.remains.kind === "running";
+    if (isRunning || members.get(former.node) === true) await guard(former.node, "stop");
+    if (!isRunning) continue;
     await onMachine(former.name, () => retire(push, former, false));
     if ((await group.observe()).voterCount > 0) await prune(group, former.node);
   }

@@ -1,11 +1,10 @@
 /** Watches the servers of one datacenter through their HTTPS ports. */
 import type { ApiResponse } from "../../../api/index.ts";
 import { RollcallError } from "../../../errors/index.ts";
-import { deadlineSignal, pause } from "../../../platform/index.ts";
+import { deadlineSignal } from "../../../platform/index.ts";
 import { ApiClient, type AgentSelf } from "../../api/api-client.ts";
 import { parseApiAddress } from "../../api/api-config.ts";
 import { Failure, type CommandContext } from "../../base/command.ts";
-import { timeoutMsOf } from "../acl-connection.ts";
 import { httpsUrlOf } from "../cluster-files.ts";
 import {
   readOptionalFile,
@@ -23,11 +22,11 @@ import {
   type ServerReport,
   type Stop,
 } from "./quorum.ts";
+import { waitFor } from "./wait-for.ts";
 
 const REQUEST_TIMEOUT_MS = 5000;
-const POLL_MS = 500;
-/** After this time, a wait is worth a line, and a missing leader is more than an election. */
-const PATIENCE_MS = 20_000;
+/** After this time, a missing leader is more than an election. */
+const LEADERLESS_MS = 20_000;
 const ALIVE = 1;
 
 export class ServerGroup implements Disposable {
@@ -101,7 +100,7 @@ export class ServerGroup implements Disposable {
       // A cluster that is known to have no leader has nothing to lose, and may need the restart.
       const isLeaderless = !view.hasLeader && view.answering.length === this.servers.length;
       if (!isLeaderless) leaderSeenAt = clock.now();
-      const isDown = isLeaderless && clock.now() - leaderSeenAt >= PATIENCE_MS;
+      const isDown = isLeaderless && clock.now() - leaderSeenAt >= LEADERLESS_MS;
       return isDown && stop.kind === "restart" ? undefined : validateStop(view, stop);
     });
   }
@@ -120,19 +119,6 @@ export class ServerGroup implements Disposable {
         (node) => !view.caughtUp.includes(node) || (needsVote && view.awaitingVote.includes(node)),
       );
       return lagging && `${lagging} ${describeLag(view, lagging)}`;
-    });
-  }
-
-  /**
-   * Waits until a server sees these nodes alive.
-   *
-   * @returns what is still missing after the timeout
-   */
-  waitUntilJoined(nodes: readonly string[]): Promise<string | undefined> {
-    return this.#waitFor(undefined, async () => {
-      const members = await this.readMembers();
-      const missing = nodes.filter((node) => members.get(node) !== true);
-      return missing.length === 0 ? undefined : `${missing.join(", ")} didn't join the servers`;
     });
   }
 
@@ -162,29 +148,12 @@ export class ServerGroup implements Disposable {
     validate: (view: QuorumView) => string | undefined,
   ): Promise<string | undefined> {
     let wantedIndex: number | undefined;
-    return this.#waitFor(timeoutMs, async () => {
+    return waitFor(this.#context, timeoutMs, async () => {
       const reports = await this.#readReports();
       const { hasLeader } = viewOf(reports, 0);
       wantedIndex = hasLeader ? (wantedIndex ?? commitIndexOf(reports)) : undefined;
       return validate(viewOf(reports, wantedIndex ?? 0));
     });
-  }
-
-  async #waitFor(
-    timeoutMs: number | undefined,
-    validate: () => Promise<string | undefined>,
-  ): Promise<string | undefined> {
-    const { platform, stderr } = this.#context;
-    timeoutMs ??= timeoutMsOf(this.#context);
-    const startMs = platform.clock.now();
-    for (let isAnnounced = false; ;) {
-      const problem = await validate();
-      const elapsedMs = platform.clock.now() - startMs;
-      if (problem === undefined || elapsedMs >= timeoutMs) return problem;
-      if (!isAnnounced && elapsedMs >= PATIENCE_MS) stderr(`Waiting: ${problem}.\n`);
-      isAnnounced = elapsedMs >= PATIENCE_MS;
-      await pause(platform.clock, POLL_MS, new AbortController().signal);
-    }
   }
 
   async #readReports(): Promise<ReadonlyMap<string, ServerReport>> {

@@ -26,7 +26,7 @@ const CLOSE_TIMEOUT_MS = 5000;
 const READ_TIMEOUT_MS = 2 * 60_000;
 /** The limit for an upload or a change. The unit gives an agent ten minutes to start. */
 const CHANGE_TIMEOUT_MS = 15 * 60_000;
-const READS: ReadonlySet<RequestName> = new Set(["read", "plan", "readLog"]);
+const READS: ReadonlySet<RequestName> = new Set(["read", "plan", "pingServers", "readLog"]);
 
 /** What to do about each usual complaint of `ssh` or `sudo`. The first match applies. */
 const ADVICE: readonly (readonly [RegExp, (destination: string) => string])[] = [

@@ -232,8 +232,8 @@ async function createMissingTokens(
   const { wanted, record, recreate = [], isRestored = false } = options;
   const policy = await acl.retry("creating the tokens", () => acl.findPolicy(DNS_POLICY.Name));
   const createdAt = await acl.retry("creating the tokens", () => readCreationTimes(acl, wanted));
-  // Without any of the tokens, this can be an empty cluster that waits for a restore. Other
-  // datacenters would replicate its emptiness as soon as they had their tokens.
+  // Without any of the tokens, this can be an empty cluster that waits for a restore. With
+  // their tokens, the agents would accept its answers.
   const isOwn = createdAt.size > 0;
   const newest = isOwn ? readNewestTime(policy?.Description ?? "") : undefined;
   const isAllowed = (one: WantedToken): boolean => {

@@ -92,6 +92,14 @@ describe("secure create-tokens", () => {
     expect(await client.json("GET /v1/kv/color?raw")).toBe(1);
   });
 
+  test("gives a new, empty cluster the old tokens only with -recreate", async () => {
+    await using site = await startSite(1);
+    await site.boot("server-1");
+    await unmark(site);
+    expect(await site.run(CREATE)).toMatchObject(failure("none of this directory's tokens"));
+    expect(await site.run(`${CREATE} -recreate`)).toMatchObject(SUCCESS);
+  });
+
   test("creates one cluster for two operators at once", async () => {
     await using site = await initSecureWorld(3);
     await bootAll(site, 3);

@@ -54,8 +54,7 @@ export async function initSecureWorld(serverCount: number, seed: string | number
       const address = machine.address || host;
       const own = world.machine(address, name, `${seed} ${world.agents.length}`);
       const { stdout } = await operator.secure("export", machine.name);
-      const files = stdout.replace(/bootstrap_expect = \d+/, "");
-      expect(await installOn(own, files)).toMatchObject({ exitCode: 0 });
+      expect(await installOn(own, stdout)).toMatchObject({ exitCode: 0 });
 
       const argv = ["-config-dir=/etc/rollcall.d", `-bind=${address}`, `-client=${address}`];
       const spec = { host: address, platform: own, argvOf: () => argv, token, ...more };

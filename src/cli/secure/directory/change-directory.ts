@@ -94,9 +94,11 @@ async function lock({ disk, clock }: DiskAndClock, root: string): Promise<AsyncD
     try {
       return await disk.lock(`${root}/${LOCK}`, () => {});
     } catch (error) {
-      const [, holder] = /is in use by (.+)\. Stop it/.exec(messageOf(error)) ?? [];
-      if (holder === undefined) throw error;
-      if (clock.now() >= endMs) throw new Failure(`${root} is being changed by ${holder}.`);
+      if (clock.now() >= endMs) {
+        throw new Failure(
+          `Cannot lock ${root}. Is another command changing it? ${messageOf(error)}`,
+        );
+      }
     }
     await pause(clock, LOCK_RETRY_MS, new AbortController().signal);
   }

@@ -96,7 +96,7 @@ describe("web UI for administrators", () => {
       address: SECURE,
       dataDirectory: `${directory}/data`,
       token: root,
-      flags: [configDir, `-hcl=${backup}`],
+      flags: [configDir, "-bootstrap-expect=1", `-hcl=${backup}`],
     });
     await startMeshAgent({ name: "w1", address: WEST, flags: ["-datacenter=west"] });
     browser = await openBrowser();

@@ -5,7 +5,7 @@
  * @module-tag nightly
  */
 import { expect, test } from "vitest";
-import { CREATE_MACHINES, EDITING } from "./namespace-machines.ts";
+import { ADD_DATACENTER, CREATE_MACHINES, EDITING } from "./namespace-machines.ts";
 import { blocksOf, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { readGuide } from "./read-guide.ts";
@@ -23,17 +23,13 @@ test(
   "machines join a new primary datacenter and a running secondary one, and find services",
   { tags: [...SHELL_TAGS, "root-namespaces", "ip", "nightly"] },
   async () => {
-    const addDatacenter = blocksOf(
-      readGuide("datacenters/federation", "Add a datacenter to a secure cluster"),
-    );
     using shell = new PageShell();
     await shell.runBlocks([
       ...CREATE_MACHINES,
       ...follow("Start the servers"),
       ...follow("Add a machine"),
       ...follow("Remove a machine"),
-      // The later commands of that guide add a usual client.
-      ...addDatacenter.slice(0, 3),
+      ...ADD_DATACENTER,
       ...follow("Set up a running or secondary datacenter"),
       ...[
         "ssh 10.2.0.21 curl localhost:8500/v1/catalog/services | grep consul",

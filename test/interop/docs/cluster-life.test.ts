@@ -1,39 +1,65 @@
 /**
- * Follows the guides in sequence, with eight machines in separate network namespaces: creates a
- * cluster, adds a client and a datacenter, replaces the management token, renews the certificates,
- * loses all servers of `dc1`, and restores them. namespace-machines.sh provides the machines.
+ * Follows the guides in sequence without `secure push`, with eight machines in separate network
+ * namespaces: creates a cluster, adds a client and a datacenter, replaces the management token,
+ * loses all servers of `dc1`, and restores them. namespace-machines.sh provides the machines. The
+ * guides are docs/get-started/secure-cluster.md, docs/datacenters/federation.md and docs/runbooks.
  *
  * @module-tag nightly
  */
 import { expect, test } from "vitest";
 import { buildPreviousRelease, PREVIOUS_RELEASE } from "../cluster/previous-release.ts";
-import { CREATE_MACHINES, EDITING } from "./namespace-machines.ts";
+import { ADD_DATACENTER, CREATE_MACHINES, EDITING, installAndStart } from "./namespace-machines.ts";
 import { blocksOf, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
-import { readGuide } from "./read-guide.ts";
+import { readGuide, readPreviousBlocks } from "./read-guide.ts";
 import { prepare } from "./secure-guide.ts";
 
-const follow = (path: string, heading?: string): readonly Block[] =>
-  blocksOf(readGuide(path.slice("docs/".length, -".md".length), heading));
+const follow = (page: string, heading: string): readonly Block[] =>
+  blocksOf(readGuide(page, heading));
 
 const GUIDES = {
-  create: follow("docs/get-started/secure-cluster.md", "Create a secure cluster"),
-  connect: follow("docs/runbooks/README.md", "Connect"),
-  addClient: follow("docs/get-started/secure-cluster.md", "Add a client"),
-  addDatacenter: follow("docs/datacenters/federation.md", "Add a datacenter to a secure cluster"),
-  removeDatacenter: follow("docs/datacenters/federation.md", "Remove a datacenter"),
-  replaceToken: follow("docs/runbooks/tokens.md", "Replace the management token"),
-  renew: follow("docs/runbooks/renew-certificates.md"),
-  findBackup: follow("docs/runbooks/restore.md", "Find a backup"),
-  restore: follow("docs/runbooks/restore.md", "After losing all servers"),
-  verify: follow("docs/runbooks/restore.md", "Verify"),
+  create: follow("get-started/secure-cluster", "Install without SSH"),
+  addDatacenter: [
+    ...ADD_DATACENTER,
+    prepare("rollcall secure add-client -datacenter=dc2 app-2"),
+    prepare(installAndStart("dc2-nodes/app-2", "10.2.0.11")),
+  ],
+  replaceToken: follow("runbooks/tokens", "Replace the management token"),
+  restore: [
+    ...follow("runbooks/restore", "Restore new servers without push"),
+    ...follow("runbooks/restore", "Verify"),
+  ],
+  removeDatacenter: follow("datacenters/federation", "Remove a datacenter"),
 };
 
-/** Returns the commands that a reader sees. */
-const commandsOf = (blocks: readonly Block[]): readonly string[] =>
-  blocks.flatMap((block) =>
-    block.kind === "command" && block.until !== "exit code 0" ? [block.command] : [],
-  );
+/** Returns the same jobs from the guides of the previous release, whose program runs `init`. */
+function readPreviousGuides(program: string): typeof GUIDES {
+  const read = (page: string, heading?: string): Block[] =>
+    readPreviousBlocks(page, heading).map((block) => {
+      if (block.kind !== "command") return block;
+      // The changelog has the step that removes `-bootstrap`.
+      const command = block.command
+        .replace(/^rollcall(?= secure init)/, program)
+        .replace("export -bootstrap", "export");
+      return { ...block, command };
+    });
+  return {
+    create: [
+      ...read("get-started/secure-cluster", "Create a secure cluster"),
+      ...read("get-started/secure-cluster", "Add a client"),
+    ],
+    addDatacenter: read("datacenters/federation", "Add a datacenter to a secure cluster"),
+    replaceToken: [
+      ...read("runbooks/tokens", "Replace the management token"),
+      ...read("runbooks/renew-certificates"),
+    ],
+    restore: [
+      ...read("runbooks/restore", "After losing all servers"),
+      ...read("runbooks/restore", "Verify"),
+    ],
+    removeDatacenter: read("datacenters/federation", "Remove a datacenter"),
+  };
+}
 
 const isRefusedIn = (datacenter: string): string =>
   `rollcall acl token read -self -datacenter=${datacenter} -token=$first 2>&1 | grep -E 'not found|does not exist'`;
@@ -43,44 +69,25 @@ const FIRST_TOKEN_IS_REFUSED = ["dc1", "dc2"].map(isRefusedIn).map(prepare);
 const SAME_MESH_ROOT = `api connect/ca/roots?dc=dc2 | jq -e --arg id "$(api connect/ca/roots | jq -r .ActiveRootID)" '.ActiveRootID == $id and $id != ""'`;
 
 test("nobody edits a file or pastes a secret", () => {
-  const blocks = Object.values(GUIDES).flat();
-  expect(blocks.filter(({ kind }) => kind !== "command")).toEqual([]);
-  expect(commandsOf(blocks).filter((command) => EDITING.test(command))).toEqual([]);
+  const isManual = (block: Block): boolean =>
+    block.kind !== "command" || (block.until !== "exit code 0" && EDITING.test(block.command));
+  expect(Object.values(GUIDES).flat().filter(isManual)).toEqual([]);
 });
 
-test("a datacenter takes two commands, and three for each server", () => {
-  const [add = "", forEachServer = "", verify = ""] = commandsOf(GUIDES.addDatacenter);
-  expect([add, verify]).toEqual([
-    expect.stringMatching(/^rollcall secure add-datacenter [\w. ]+$/),
-    "rollcall status -datacenter=dc2",
-  ]);
-  const body = /do\n(.*)\n *done$/s.exec(forEachServer)?.[1] ?? "";
-  expect(body.split(/[\n|;&]+/)).toHaveLength(3);
-});
-
-/** @param adapt changes the commands and output of the first guide, which creates the cluster */
-async function followGuides(adapt = (text: string) => text): Promise<void> {
-  const create = GUIDES.create.map((block) =>
-    block.kind === "command"
-      ? { ...block, command: adapt(block.command), output: adapt(block.output) }
-      : block,
-  );
+async function followGuides(guides: typeof GUIDES): Promise<void> {
   using shell = new PageShell();
   await shell.runBlocks([
     ...CREATE_MACHINES,
-    ...create,
-    ...GUIDES.connect,
-    ...GUIDES.addClient,
-    ...GUIDES.addDatacenter,
+    ...guides.create,
+    ...follow("runbooks/README", "Connect"),
+    ...guides.addDatacenter,
     prepare(SAME_MESH_ROOT),
     // The backup has the first management token, which the restore must not leave valid.
-    ...GUIDES.findBackup,
+    ...follow("runbooks/restore", "Find a backup"),
     prepare("first=$CONSUL_HTTP_TOKEN"),
-    ...GUIDES.replaceToken,
+    ...guides.replaceToken,
     ...FIRST_TOKEN_IS_REFUSED,
-    ...GUIDES.renew,
-    ...GUIDES.restore,
-    ...GUIDES.verify,
+    ...guides.restore,
     ...FIRST_TOKEN_IS_REFUSED,
     ...[
       // A new token reaches the client of dc2, which reads a restored key with it.
@@ -94,7 +101,7 @@ async function followGuides(adapt = (text: string) => text): Promise<void> {
       // No machine has the key of the authority.
       '! grep -rqF "$(sed -n 2p secure/authority/*-key.pem)" ~/machines/*/etc/rollcall.d',
     ].map(prepare),
-    ...GUIDES.removeDatacenter,
+    ...guides.removeDatacenter,
     ...[
       "! rollcall acl token list | grep -w dc2",
       "! grep -rlw dc2 secure ~/machines/10.0.0.*/etc/rollcall.d --include='*.hcl'",
@@ -105,17 +112,12 @@ async function followGuides(adapt = (text: string) => text): Promise<void> {
 
 const TAGS = [...SHELL_TAGS, "root-namespaces", "ip", "nightly"];
 
-test(
-  "two datacenters outlast a new management token, new certificates, and the loss of dc1",
-  { tags: TAGS },
-  () => followGuides(),
+test("two datacenters outlast a new management token and the loss of dc1", { tags: TAGS }, () =>
+  followGuides(GUIDES),
 );
 
 test(
-  `the guides also work with a directory that secure init of ${PREVIOUS_RELEASE.version} wrote`,
+  `the guides of ${PREVIOUS_RELEASE.version} still work with a directory from its secure init`,
   { tags: [...TAGS, "previous-release"] },
-  async () => {
-    const program = await buildPreviousRelease();
-    await followGuides((text) => text.replace(/^rollcall(?= secure init)/, program));
-  },
+  async () => followGuides(readPreviousGuides(await buildPreviousRelease())),
 );

@@ -31,7 +31,7 @@ as_user() { setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"; }
 start() {
   if is_running; then return; fi
   # The agent runs as root, because its user may be unable to read the repository. So these lines check what that user, and any other, can read.
-  as_user $AGENT_ID find /etc/rollcall.d -type f -exec cat {} + >/dev/null
+  as_user $AGENT_ID find /etc/rollcall.d -name .install -prune -o -type f -exec cat {} + >/dev/null
   if as_user 65534 ls /etc/rollcall.d 2>/dev/null; then echo "other users can read /etc/rollcall.d"; exit 1; fi
   setsid rollcall agent -config-file="$HOME/timing.hcl" -config-dir=/etc/rollcall.d >>"$MACHINE/log" 2>&1 </dev/null &
   echo $! >"$MACHINE/pid"

@@ -10,6 +10,9 @@ performance { raft_multiplier = 3 }
 autopilot { server_stabilization_time = "1s" }
 `;
 
+export const installAndStart = (name: string, address: string): string =>
+  `rollcall secure export ${name} | ssh ${address} 'rollcall secure install && systemctl enable --now rollcall'`;
+
 /** After these blocks, each address of 10.0.0.0/8 is a machine, which its first login creates. */
 export const CREATE_MACHINES: readonly Block[] = [
   { kind: "file", name: "timing.hcl", text: TIMING },
@@ -19,6 +22,14 @@ export const CREATE_MACHINES: readonly Block[] = [
     "for name in ssh scp systemctl journalctl; do ln -s $PWD/test/interop/docs/namespace-machines.sh ~/bin/$name; done",
   ].map(prepare),
 ];
+
+/** Adds the servers of `dc2` to a running cluster, as the guide says to do it without a push. */
+export const ADD_DATACENTER: readonly Block[] = [
+  "rollcall secure add-datacenter dc2 10.2.0.1 10.2.0.2 10.2.0.3",
+  ...[1, 2, 3].map((n) => installAndStart(`dc2-server-${n}`, `10.2.0.${n}`)),
+  "rollcall secure create-tokens",
+  "rollcall status -datacenter=dc2 | grep '^Servers *ok *3 servers, tolerates 1'",
+].map(prepare);
 
 /** Matches a command that edits a file, or that has a secret as an argument. */
 export const EDITING = /\b(sed|tee|vi)\b|>\s*[^\s/&]|>\s*\/(?!dev\/null)|-secret|-token=/;

@@ -22,6 +22,7 @@ const COMMAND_DEADLINE_MS = 3 * DEADLINE_MS;
 /** Writes that a page shows. They must succeed as soon as the cluster receives them. */
 const WRITE =
   /^(curl .*-X PUT|\S+ (kv (put|delete|restore|sync -yes)|undo|config write|services (register|export)|intention create|acl \w+ create|backup restore)\b)/;
+const SECURE = /\brollcall secure\b/;
 /** Errors of an agent that a page has started in the background, and that is not ready yet. */
 const NOT_READY =
   /connection refused|Failed to connect|No known Consul servers|No cluster leader|No path to datacenter|Remote DC has no server|ACL not found/;
@@ -124,7 +125,8 @@ export class PageShell implements Disposable {
           ? await this.#run(command)
           : { code: 0, printed: read(backgroundOutput) };
       // Without an expected output only the exit code shows a failure.
-      if (until === "exit code 0" ? code === 0 : output !== "" || code === 0) {
+      const isExitCodeChecked = output === "" || (output === "…" && SECURE.test(command));
+      if (code === 0 || !isExitCodeChecked) {
         const expected = {
           "output matches": output,
           "output begins": `${output}\n…`,

@@ -12,7 +12,7 @@ is_running() { [ -e "$MACHINE/pid" ] && kill -0 "$(<"$MACHINE/pid")" 2>/dev/null
 
 read_config() {
   # The agent of the systemd unit is not the owner of its files.
-  if find "$MACHINE/etc/rollcall.d" -type f ! -perm -g+r | grep .; then echo "permission denied"; exit 1; fi
+  if find "$MACHINE/etc/rollcall.d" -name .install -prune -o -type f ! -perm -g+r -print | grep .; then echo "permission denied"; exit 1; fi
   rm -f "$MACHINE"/run/*
   for file in "$MACHINE"/etc/rollcall.d/*.hcl; do to_machine_paths "$file" >"$MACHINE/run/${file##*/}"; done
 }

@@ -1,12 +1,13 @@
 /**
  * Runs the commands of docs/runbooks on clusters of `rollcall secure init`, with three servers and
  * a client agent. Each command has only the permissions that its page lists. runbook-machines.sh
- * stands in for ssh and systemd.
+ * stands in for ssh and systemd, so ../platforms/cluster-life.test.ts runs the steps that push.
  *
  * @module-tag nightly
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { installAndStart } from "./namespace-machines.ts";
 import { blocksOf, parsePage, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
 import { readGuide } from "./read-guide.ts";
@@ -14,10 +15,7 @@ import { parseTokenTable, prepare } from "./secure-guide.ts";
 
 const FOLDER = new URL("../../../docs/runbooks/", import.meta.url);
 
-/**
- * The pages of a row share one cluster. So a server is added after the gossip key and the authority
- * have changed.
- */
+/** The pages of a row share one cluster. */
 const CLUSTERS: readonly (readonly string[])[] = [
   ["replace-agent-ca", "gossip-key", "servers"],
   [
@@ -37,8 +35,6 @@ const CLUSTERS: readonly (readonly string[])[] = [
 ];
 /** Pages that promise that no request fails, with the agent that gets requests meanwhile. */
 const WITHOUT_OUTAGE: Readonly<Record<string, string>> = {
-  "renew-certificates": "10.0.0.11",
-  "replace-agent-ca": "10.0.0.11",
   "gossip-key": "10.0.0.1",
 };
 
@@ -52,21 +48,19 @@ autopilot { server_stabilization_time = "1s" }
 /** Gives the loopback interface the network 10.0.0.0/8 (SIOCSIFADDR). */
 const ADD_NETWORK = `socket(S, 2, 2, 0) && ioctl(S, 0x8916, $_ = pack("a16 S n C4 x16", "lo:1", 2, 0, 10, 0, 0, 1)) or die $!`;
 
-const install = (name: string, address: string): string =>
-  `rollcall secure export ${name} | ssh ${address} 'rollcall secure install && systemctl enable --now rollcall'`;
-
 const CREATE_CLUSTER = [
   `perl -e '${ADD_NETWORK}'`,
   "mkdir ~/bin && mv timing.hcl ~ && PATH=~/bin:$PATH",
   "for name in ssh scp systemctl journalctl runuser chown; do ln -s $PWD/test/interop/docs/runbook-machines.sh ~/bin/$name; done",
   "rollcall secure init 10.0.0.1 10.0.0.2 10.0.0.3",
-  ...[1, 2, 3].map((n) => install(`server-${n}`, `10.0.0.${n}`)),
+  ...[1, 2, 3].map((n) => installAndStart(`server-${n}`, `10.0.0.${n}`)),
+  "rollcall secure create-tokens",
 ];
 const CREATE_CLIENT = [
   "MANAGEMENT=$CONSUL_HTTP_TOKEN && api acl/token/self | grep SecretID",
-  "rollcall secure create-tokens && api acl/tokens | jq -e 'length == 6'",
+  "api acl/tokens | jq -e 'length == 6'",
   "rollcall secure add-client client",
-  install("nodes/client", "10.0.0.11"),
+  installAndStart("nodes/client", "10.0.0.11"),
   "api catalog/node/client | grep 10.0.0.11",
   `api operator/autopilot/health | grep '"FailureTolerance":1'`,
 ];
@@ -187,7 +181,6 @@ test.concurrent("the steps of docs/operate/notifications.md", { tags: SHELL_TAGS
   await shell.runBlocks([
     ...CREATE_CLUSTER.map(prepare),
     prepare("(node chat.mjs >chat.log &)"),
-    prepare("rollcall secure create-tokens"),
     ...blocksIn("Connect a webhook"),
     prepare("grep 'Rollcall dc1: this is a test message (from server-1)' chat.log"),
     prepare("grep 'Rollcall dc1: no open problems (from server-1)' chat.log"),

@@ -5,24 +5,28 @@
 #   boot ADDRESS LAYERS DIRECTORY  runs a machine until the box ends; LAYERS are its files, as lower directories of an overlay,
 #                                  and DIRECTORY stores its changes for the next boot
 #   cut-power ADDRESS              kills all processes of a machine at once
+#   unplug ADDRESS                 disconnects a machine, whose kernel would otherwise refuse connections
 #   console ADDRESS COMMAND…       runs a command on a machine as root, without its network
 set -euo pipefail
 
 # init_of ADDRESS: prints the process ID of the machine's systemd.
 init_of() { pgrep --parent "$(<"/run/machines/$1")" --exact systemd; }
 
+# name_of ADDRESS: prints the name of the machine and its link, such as machine-11 or machine-2-0-11.
+name_of() { sed -E 's/^10\.(0\.0\.)?/machine-/; y/./-/' <<<"$1"; }
+
 prepare_box() {
   local name
-  for name in boot cut-power console; do ln -sf "$(realpath "$0")" /usr/sbin/$name; done
+  for name in boot cut-power unplug console; do ln -sf "$(realpath "$0")" /usr/sbin/$name; done
   ip link add machines type bridge
-  ip address add 10.0.0.254/24 dev machines
+  ip address add 10.0.0.254/8 dev machines
   ip link set machines up
   # ssh ignores HOME, and would read the settings and keys of the user who runs the test.
   sed -i "/^root:/s#:[^:]*\(:[^:]*\)\$#:$HOME\1#" /etc/passwd
   rm -rf /etc/ssh
   mkdir -m 700 ~/.ssh
   for name in id_ed25519 host_key; do ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/$name; done
-  echo "10.0.0.* $(<~/.ssh/host_key.pub)" >~/.ssh/known_hosts
+  echo "10.* $(<~/.ssh/host_key.pub)" >~/.ssh/known_hosts
 }
 
 # add_logins ROOT: lets the box log in as root, and as the user `deploy`, who may use sudo.
@@ -45,7 +49,7 @@ create() {
   ip netns add "$name"
   ip link add "$name" type veth peer name eth0 netns "$name"
   ip link set "$name" master machines up
-  ip -netns "$name" address add "$address/24" dev eth0
+  ip -netns "$name" address add "$address/8" dev eth0
   ip -netns "$name" link set lo up
   ip -netns "$name" link set eth0 up
   ip -netns "$name" route add default via 10.0.0.254
@@ -58,7 +62,8 @@ create() {
 }
 
 boot() {
-  local address=$1 directory=$3 name=machine-${1##*.}
+  local address=$1 directory=$3 name
+  name=$(name_of "$1")
   [ -e "/run/machines/$address" ] || create "$name" "$@"
   echo $$ >"/run/machines/$address"
   # Machines always have cgroup v2. A host with the controllers of v1 has that hierarchy in `unified`.
@@ -73,6 +78,7 @@ case ${0##*/} in
 systemd-machines.sh) prepare_box ;;
 boot) boot "$@" ;;
 cut-power) kill -KILL "$(init_of "$1")" ;;
+unplug) ip link set "$(name_of "$1")" nomaster ;;
 console)
   init=$(init_of "$1")
   shift

@@ -34,7 +34,7 @@ const PREPARE_APT = `echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/ye
   echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/fast`;
 
 /**
- * Containers of systemd-nspawn in a box, with addresses of 10.0.0.0/24 on one bridge. The box is
+ * Containers of systemd-nspawn in a box, with addresses of 10.0.0.0/8 on one bridge. The box is
  * the machine of the operator: there, `ssh` logs in to the others as root, or as the user `deploy`,
  * who may use sudo. A test needs the tags of a box, `nspawn`, `openssh` and `debian-root`.
  */
@@ -90,6 +90,12 @@ export class SystemdMachines implements AsyncDisposable {
     await this.waitUntilOff(address);
   }
 
+  /** Cuts a machine's power for good. From then on, nothing answers at its address. */
+  async lose(address: string): Promise<void> {
+    await this.box.output(`unplug ${address}`);
+    await this.turnOff(address, "power cut");
+  }
+
   /** Waits for the end of a shutdown. A machine that reboots also ends, and needs `boot`. */
   async waitUntilOff(address: string): Promise<void> {
     const isOff = async () => this.#containers.get(address)?.isRunning === false;
@@ -113,6 +119,16 @@ export class SystemdMachines implements AsyncDisposable {
     throw new Error(
       `exit code ${code} on ${address}: ${script}\n${stdout}${stderr}${journal.stdout}`,
     );
+  }
+
+  /** Returns the end of the agent's log on each running machine. */
+  async readJournals(): Promise<string> {
+    const running = [...this.#containers].filter(([, machine]) => machine.isRunning);
+    const logs = running.map(async ([address]) => {
+      const { stdout } = await this.run(address, "journalctl -u rollcall -o cat --lines=25");
+      return `--- ${address}\n${stdout}`;
+    });
+    return (await Promise.all(logs)).join("");
   }
 
   /**

@@ -8,7 +8,6 @@
  * @module-tag nspawn
  * @module-tag openssh
  * @module-tag debian-shop
- * @module-tag dpkg-deb
  * @module-tag jq
  * @module-tag openssl
  * @module-tag python3

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { blocksOf } from "../../docs/page-blocks.ts";
 import { eventually, type CommandResult } from "../../harness/index.ts";
 import { buildExecutable } from "../../packaging/release-files.ts";
-import { buildPackages, SystemdMachines } from "../systemd-machines.ts";
+import { SystemdMachines } from "../systemd-machines.ts";
 
 export const SERVERS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"] as const;
 /** The machine with nginx and the databases. */
@@ -31,11 +31,9 @@ const CPU_WEIGHT = 40;
 const CONNECT_WEBHOOK = `rollcall acl policy create -name=notify \\
     -rules='operator = "read" node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }'
   token=$(rollcall acl token create -policy-name=notify -format=json | jq -r .SecretID)
-  for n in 1 2 3; do
-    echo 'notify { token = "'$token'", receiver "ops" { url = "http://10.0.0.254:9000", level = "warning" } }' \\
-      >secure/server-$n/notify.hcl
-    rollcall secure export server-$n | ssh 10.0.0.$n 'rollcall secure install && systemctl reload rollcall'
-  done`;
+  echo 'notify { token = "'$token'", receiver "ops" { url = "http://10.0.0.254:9000", level = "warning" } }' \\
+    >secure/server/notify.hcl
+  rollcall secure push -yes`;
 
 /** An order of the caller. It has an `id` and a `price` if the shop accepted it. */
 export interface Order {
@@ -65,20 +63,14 @@ export class ShopCluster implements AsyncDisposable {
   /** Installs Rollcall and the shop, and starts the caller. */
   async install(): Promise<void> {
     const { box } = this.machines;
-    const packages = await buildPackages();
-    await Promise.all([...SERVERS, ...CLIENTS].map((one) => this.machines.install(one, packages)));
-
-    const start = (name: string, address: string) =>
-      `rollcall secure export ${name} | ssh ${address} 'rollcall secure install && systemctl enable --now rollcall'`;
+    const addClients = CLIENTS.map(
+      (address, at) => `rollcall secure add-client -ssh=${address} client-${at + 1}`,
+    );
     await box.output(`cp ${await buildExecutable()} /usr/sbin/rollcall; cp ${EXAMPLE}/* .
       touch orders.jsonl messages.jsonl
       rollcall secure init ${SERVERS.join(" ")}
-      ${SERVERS.map((address, at) => start(`server-${at + 1}`, address)).join("\n")}
-      rollcall secure create-tokens`);
-    for (const [at, address] of CLIENTS.entries()) {
-      const name = `client-${at + 1}`;
-      await this.operate(`rollcall secure add-client ${name}; ${start(`nodes/${name}`, address)}`);
-    }
+      ${addClients.join("\n")}
+      rollcall secure push -yes`);
 
     for (const block of blocksOf(readFileSync(join(EXAMPLE, "README.md"), "utf8"))) {
       if (block.kind === "command") await this.operate(block.command);

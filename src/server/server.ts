@@ -20,7 +20,7 @@ import type {
 import { catalogInstances, type CatalogInstances } from "./start/catalog-instances.ts";
 import { ClockComparison } from "./monitoring/clock-comparison.ts";
 import type { Bootstrapper } from "./consensus/bootstrapper.ts";
-import { ClusterCreator } from "./consensus/cluster-creator.ts";
+import { ClusterCreator } from "./start/cluster-creator.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import { ServerNotifications } from "./reports/notifications.ts";
 import type { AnswerDns } from "./dataplane/index.ts";

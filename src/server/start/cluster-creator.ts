@@ -22,7 +22,7 @@ import type { StorageQuota } from "../quota/storage-quota.ts";
 import type { ServerSetup } from "../server-setup.ts";
 import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, encodeSnapshot, ReadView, type Store } from "../state/index.ts";
-import type { RaftConsensus } from "./raft-consensus.ts";
+import type { RaftConsensus } from "../consensus/raft-consensus.ts";
 
 /** The time that another server has to report its log. */
 const ANSWER_TIMEOUT_MS = 3000;

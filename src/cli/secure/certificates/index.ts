@@ -1,5 +1,4 @@
 export {
-  AUTHORITY_DAYS,
   createAuthority,
   createIntermediate,
   issueCertificate,

@@ -77,6 +77,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   // Snapshots and backups.
   stored("cli/snapshot/save", 1, SERVER, "saved.snap"),
   stored("server/backup/backup-storage", 1, SERVER, "backups/*.snap"),
+  stored("cli/secure/push/save-backup", 2, SERVER, "backups/*.snap"),
   stored("server/backup/backup-storage", 1, "4.0.0/encrypted-backup", "backups/*.snap.age", "{operator,authority}/backup-key.txt"),
 
   // The files of `run` and `forward`.

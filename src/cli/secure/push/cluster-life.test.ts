@@ -47,6 +47,23 @@ test("a revocation reaches every machine, and no outdated directory takes it bac
   }
 });
 
+test("a client can't make a push revoke a key on other machines", async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  const key = "ab".repeat(32);
+  for (const [revokedKeys, names] of [
+    [[key], ["app-1"]],
+    [[], []],
+  ] as const) {
+    const updating = updateRecord(fleet.operator.platform, "secure", () => ({ revokedKeys }));
+    await fleet.world.clock.until(updating);
+    await fleet.pushAll(...names);
+  }
+  const files = Object.entries(await fleet.readEverything());
+  const revoking = files.filter(([, text]) => text.includes(key)).map(([path]) => path);
+  expect(revoking.some((path) => path.endsWith(".hcl"))).toBe(true);
+  expect(revoking.filter((path) => !path.startsWith(CLIENT))).toEqual([]);
+});
+
 test("replaces a dead and a living server without restarting another agent", SLOW, async () => {
   await using fleet = await SimFleet.running();
   fleet.destroy(SERVERS[0]);
@@ -123,6 +140,22 @@ test("creates a lost cluster again only from a complete backup", async () => {
 
   await fleet.pushAll(`-restore=${backup}`);
   expect(await fleet.request("GET /v1/kv/?keys")).toContain("kept");
+});
+
+test("restores the primary datacenter, from which a second one then replicates", SLOW, async () => {
+  await using fleet = await SimFleet.bare([SERVERS[0]]);
+  fleet.add("10.1.0.1");
+  await fleet.secure("add-datacenter", "dc2", "10.1.0.1");
+  await fleet.pushAll();
+  await fleet.request("PUT /v1/kv/kept", "");
+  await fleet.writeRelease("next");
+  await fleet.pushAll("-release=release", "server-1");
+  fleet.destroy(SERVERS[0]);
+  await fleet.world.clock.run(90_000);
+
+  fleet.add(SERVERS[0]);
+  const output = await fleet.pushAll("-restore=secure/backups");
+  expect(output.match(/^Replication +\w+/gm)?.join()).toMatch(/^(Replication +ok,?)+$/);
 });
 
 test("limits its connections to a large fleet", SLOW, async () => {

@@ -25,7 +25,7 @@ export const formatTargets = (targets: readonly Target[]): string =>
 export function formatParagraphs(paragraphs: readonly Problem[]): string {
   return [...groupBy(paragraphs, ({ text }) => text)]
     .map(([text, group]) => {
-      const lines = text.trimEnd().split("\n");
+      const lines = text.trimEnd().replaceAll("\t", "  ").split("\n");
       const names = group.map(({ name }) => name).join(", ");
       return `${names}:\n${lines.map((line) => `  ${printable(line)}\n`).join("")}`;
     })

@@ -182,6 +182,12 @@ test.each([
   expect(await leaderOf(fleet)).toBe(SERVERS[0]);
 });
 
+test("skips a client that prints without end", async () => {
+  await using fleet = await SimFleet.bare([SERVERS[0]]);
+  fleet.sshErrors.set(CLIENT, "y".repeat(17 * 1024 * 1024));
+  expect((await fleet.push(["-dry-run"])).stdout).toContain("has printed too much");
+});
+
 test("lets ssh ask about an unknown host key in a terminal", async () => {
   await using fleet = await SimFleet.bare([SERVERS[0]]);
   fleet.sshErrors.set(CLIENT, "Host key verification failed.\r\n");

@@ -1,7 +1,7 @@
 /** `rollcall secure push`: makes the machines match the cluster's directory. */
 import { groupBy } from "../../../collections/index.ts";
 import { DisposableScope } from "../../../platform/index.ts";
-import { FactReader, judgeCluster } from "../../../status/index.ts";
+import { FactReader, judgeCluster, type Topic } from "../../../status/index.ts";
 import { keyFileFlag } from "../../backup/backup-keys.ts";
 import { checkFlagOrder, Failure, type Command, type CommandContext } from "../../base/command.ts";
 import { flag } from "../../base/flags.ts";
@@ -31,6 +31,7 @@ import {
 import { selectMachines, type Problem } from "./read-machines.ts";
 import { ServerGroup } from "./server-group.ts";
 import { SshSessions } from "./ssh-sessions.ts";
+import { waitFor } from "./wait-for.ts";
 
 const DIFFERENT = 2;
 const STATUS_TIMEOUT_MS = 5000;
@@ -178,7 +179,13 @@ async function finish(
       isAnonymous: false,
       datacenter: "",
     });
-    const { topics } = judgeCluster(await reader.read({ timeoutMs: STATUS_TIMEOUT_MS }).complete);
+    let topics: readonly Topic[] = [];
+    // After a new cluster has started, replication reports its last failure until its next attempt.
+    await waitFor(context, datacenters.some(({ isNew }) => isNew) ? undefined : 0, async () => {
+      ({ topics } = judgeCluster(await reader.read({ timeoutMs: STATUS_TIMEOUT_MS }).complete));
+      const replication = topics.find(({ Name }) => Name === "Replication");
+      return replication?.Status === "critical" ? replication.Problems[0]?.Text : undefined;
+    });
     const lines = formatTopics(topics, painterFor(context, "stdout"));
     stdout(
       `\nStatus of ${group.datacenter}:\n${lines.map((one) => `${one.trimEnd()}\n`).join("")}`,

@@ -54,7 +54,10 @@ export interface Reading {
   readonly refusals: readonly Problem[];
   /** The facts of all reachable servers, selected or not, by name. */
   readonly serverFacts: ReadonlyMap<string, MachineFacts>;
-  /** All keys that the machines have revoked. The directory may be too old to know them. */
+  /**
+   * The keys that the servers have revoked, which the directory may be too old to know. A client
+   * keeps its own list, because root on one client must not be able to revoke a server's key.
+   */
   readonly revokedKeys: readonly string[];
 }
 
@@ -121,7 +124,6 @@ export async function readMachines(push: Push, selected: readonly Machine[]): Pr
   const readState = async (session: SshSession): Promise<MachineState> => {
     const state = await session.call("read", { configDir: directory.configDir });
     requireKnownPush(push, state);
-    for (const key of state.revokedKeys) revokedKeys.add(key);
     return state;
   };
   const prepare = async (session: SshSession) => {
@@ -139,21 +141,21 @@ export async function readMachines(push: Push, selected: readonly Machine[]): Pr
   if (refusals.length === 0) {
     await mapConcurrently(reachable(), (server) =>
       attempt(server, async (session) => {
-        if (selected.includes(server)) return void (await prepare(session));
-        if (serverFacts.get(server.name)?.installed?.canServe !== true) return;
-        await session.serve();
-        await readState(session);
+        const isSelected = selected.includes(server);
+        if (!isSelected && serverFacts.get(server.name)?.installed?.canServe !== true) return;
+        const state = isSelected
+          ? (await prepare(session)).state
+          : await session.serve().then(() => readState(session));
+        for (const key of state.revokedKeys) revokedKeys.add(key);
       }),
     );
   }
 
   const remaining = selected.filter((one) => one.role === "client" || serverFacts.has(one.name));
-  const ofServers = [...revokedKeys];
   const targets = await mapConcurrently(refusals.length === 0 ? remaining : [], (machine) =>
     attempt(machine, async (session): Promise<Target> => {
       const found = await prepare(session);
-      const revoked = [...ofServers, ...found.state.revokedKeys];
-      const desired = await desiredStateOf(push, machine, found.delivery, revoked);
+      const desired = await desiredStateOf(push, machine, found.delivery, [...revokedKeys]);
       const plan = await session.call("plan", desired);
       const { configDir } = desired;
       const isConnected =

@@ -8,20 +8,27 @@ import { MARKER, REMOTE_COMMAND } from "../machine/remote-command.ts";
 import type { MachineFacts, ReplyOf, RequestName, RequestOf } from "../machine/requests.ts";
 
 /**
- * Several connections start at once, so none may prompt. A machine that may be compromised gets no
- * forwarded agent or port.
+ * A machine that may be compromised gets no forwarded agent or port. `ssh` refuses a command if the
+ * user's configuration has one too.
  */
-const SSH_OPTIONS = [
+export const SSH = [
+  "ssh",
   "-T",
   "-a",
   "-x",
-  "-oBatchMode=yes",
   "-oClearAllForwardings=yes",
+  "-oRemoteCommand=none",
+] as const;
+/** Several connections start at once, so none may prompt. */
+const UNATTENDED = [
+  "-oBatchMode=yes",
   "-oConnectTimeout=15",
   "-oServerAliveInterval=10",
   "-oServerAliveCountMax=3",
 ];
 const OUTPUT_MAX_BYTES = 2048;
+/** The limit for all replies of a machine, so that endless output can't exhaust the memory. */
+const RECEIVED_MAX_BYTES = 16 * 1024 * 1024;
 const CLOSE_TIMEOUT_MS = 5000;
 const READ_TIMEOUT_MS = 2 * 60_000;
 /** The limit for an upload or a change. The unit gives an agent ten minutes to start. */
@@ -39,8 +46,12 @@ const ADVICE: readonly (readonly [RegExp, (destination: string) => string])[] = 
 /** The connection has failed or ended. A request that was under way may have taken effect. */
 export class Unreachable extends Failure {
   /** Whether `ssh` would connect if a person confirmed the machine's host key. */
-  get isHostUnknown(): boolean {
-    return /Host key verification failed/.test(this.message) && !/CHANGED/.test(this.message);
+  readonly isHostUnknown: boolean;
+
+  /** @param output of `ssh`, or another explanation */
+  constructor(output: string) {
+    super(output);
+    this.isHostUnknown = /Host key verification failed/.test(output) && !/CHANGED/.test(output);
   }
 }
 
@@ -66,16 +77,22 @@ export class SshSession implements AsyncDisposable {
     stdin.on("error", () => {});
     this.#connection = new MachineConnection(stream, platform.clock);
 
+    let receivedBytes = 0;
     const running = platform.processes.run({
-      argv: ["ssh", ...SSH_OPTIONS, "--", destination, REMOTE_COMMAND],
+      argv: [...SSH, ...UNATTENDED, "--", destination, REMOTE_COMMAND],
       stdin,
       outputMaxBytes: OUTPUT_MAX_BYTES,
-      onOutput: async (bytes) => void stream.push(bytes),
+      onOutput: async (bytes) => {
+        receivedBytes += bytes.byteLength;
+        if (receivedBytes > RECEIVED_MAX_BYTES) this.#kill.abort();
+        else if (!this.#kill.signal.aborted) stream.push(bytes);
+      },
       signal: this.#kill.signal,
     });
     this.#ended = running.then((result) => {
       stream.push(null);
       if (result.kind === "unstartable") return result.message;
+      if (receivedBytes > RECEIVED_MAX_BYTES) return "The machine has printed too much.";
       if (result.kind === "killed") return "The machine did not respond in time.";
       const lines = Buffer.from(result.output).toString("utf8").split(/\r?\n/);
       return lines

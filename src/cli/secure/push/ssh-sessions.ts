@@ -1,7 +1,7 @@
 /** The connections of one command, at most one for each SSH destination. */
 import { SerialQueue } from "../../../platform/index.ts";
 import type { CommandContext } from "../../base/command.ts";
-import { SshSession, Unreachable } from "./ssh-session.ts";
+import { SSH, SshSession, Unreachable } from "./ssh-session.ts";
 
 /** By default, a jump host starts to refuse connections when ten are logging in. */
 export const CONCURRENCY = 8;
@@ -31,7 +31,7 @@ export class SshSessions implements AsyncDisposable {
       if (!(error instanceof Unreachable && error.isHostUnknown && isInteractive?.())) throw error;
       // This `ssh` has the terminal, so it asks about the host key as it always does.
       await this.#prompts.run(async () => {
-        const argv = ["ssh", "-n", "-a", "-x", "--", destination, "true"] as const;
+        const argv = [...SSH, "-n", "--", destination, "true"] as const;
         const child = await startChild({ argv, env: {}, stdin: "inherit" });
         await child.ended;
       });

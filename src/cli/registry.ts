@@ -537,6 +537,11 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
     synopsis: "Renews the certificates created by secure init",
     load: async () => (await import("./secure/renew.ts")).secureRenew,
   },
+  "secure replace-management-token": {
+    synopsis: "Rotates the management token and updates its files",
+    load: async () =>
+      (await import("./secure/replace-management-token.ts")).secureReplaceManagementToken,
+  },
   "secure rotate-backup-keys": {
     synopsis: "Replaces the keys that encrypt the backups",
     load: async () => (await import("./backup/rotate-backup-keys.ts")).secureRotateBackupKeys,
@@ -548,11 +553,6 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   "secure upgrade": {
     synopsis: "Converts a secure directory from Rollcall 3.0.0",
     load: async () => (await import("./secure/upgrade.ts")).secureUpgrade,
-  },
-  "secure replace-management-token": {
-    synopsis: "Rotates the management token and updates its files",
-    load: async () =>
-      (await import("./secure/replace-management-token.ts")).secureReplaceManagementToken,
   },
   "services deregister": {
     synopsis: "Deregisters services from the local agent",

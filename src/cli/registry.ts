@@ -158,7 +158,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   "backup restore": {
     synopsis: "Restores the servers' state or selected keys from a backup",
-    load: async () => (await import("./backup/restore.ts")).backupRestore,
+    load: async () => (await import("./secure/backup-restore.ts")).backupRestore,
   },
   "backup verify": {
     synopsis: "Tests whether a backup can be restored",
@@ -544,7 +544,7 @@ export const COMMANDS: Readonly<Record<string, CommandRow>> = {
   },
   "secure rotate-backup-keys": {
     synopsis: "Replaces the keys that encrypt the backups",
-    load: async () => (await import("./backup/rotate-backup-keys.ts")).secureRotateBackupKeys,
+    load: async () => (await import("./secure/rotate-backup-keys.ts")).secureRotateBackupKeys,
   },
   "secure rotate-ca": {
     synopsis: "Replaces the agent CA in three steps",

@@ -11,7 +11,7 @@ import type { KeyPair } from "../../mesh/ca/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { publicKeyId } from "../../tls/index.ts";
 import { BACKUP_KEY_SETTINGS } from "../backup/backup-keys.ts";
-import { addBackupKeys } from "../backup/rotate-backup-keys.ts";
+import { addBackupKeys } from "./rotate-backup-keys.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import {
   issueCertificate,

@@ -1,7 +1,7 @@
 /** `rollcall secure rotate-backup-keys`: replaces both keys of the backups. */
 import { basename } from "node:path";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
-import { authorityFlag } from "../secure/certificates/index.ts";
+import { authorityFlag } from "./certificates/index.ts";
 import {
   changeDirectory,
   directoryFlag,
@@ -9,8 +9,12 @@ import {
   readOptionalFile,
   requireUpgraded,
   writeFile,
-} from "../secure/directory/index.ts";
-import { createBackupKeyFiles, OPERATOR_BACKUP_KEY, RECOVERY_BACKUP_KEY } from "./backup-keys.ts";
+} from "./directory/index.ts";
+import {
+  createBackupKeyFiles,
+  OPERATOR_BACKUP_KEY,
+  RECOVERY_BACKUP_KEY,
+} from "../backup/backup-keys.ts";
 
 export const secureRotateBackupKeys: Command = {
   name: "secure rotate-backup-keys",

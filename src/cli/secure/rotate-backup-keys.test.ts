@@ -1,8 +1,8 @@
 /** `rollcall secure rotate-backup-keys` with the files of `secure init`. */
 import { expect, test } from "vitest";
 import { agePublicKeyOf } from "../../platform/index.ts";
-import { initCluster, interruptWrite } from "../secure/testkit.ts";
-import { BACKUP_KEY_SETTINGS, OPERATOR_BACKUP_KEY } from "./backup-keys.ts";
+import { initCluster, interruptWrite } from "./testkit.ts";
+import { BACKUP_KEY_SETTINGS, OPERATOR_BACKUP_KEY } from "../backup/backup-keys.ts";
 
 const keysIn = (text: string): readonly string[] => text.match(/AGE-SECRET-KEY-1\w+/g) ?? [];
 

@@ -194,8 +194,8 @@ test("sends SIGKILL to a program that does not exit 5 s after SIGTERM", async ()
 });
 
 test.each([
-  [3, [], "held"],
-  [4, [], "lost"],
+  [14, [], "held"],
+  [15, [], "lost"],
   [1, ["-monitor-retry=0"], "lost"],
   [5, ["-monitor-retry=5"], "held"],
 ])("after %i consecutive failed queries, with %j, the lock is %s", async (count, flags, state) => {

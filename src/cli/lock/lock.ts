@@ -34,7 +34,8 @@ import { GRACE_MS, LEASE_MS, startLease } from "./lease.ts";
 import { Semaphore } from "./semaphore.ts";
 import { openSession } from "./session.ts";
 
-const MONITOR_RETRIES = 3;
+/** One per second, for as long as the lease excludes other holders. That outlasts a restart. */
+const MONITOR_RETRIES = LEASE_MS / 1000;
 const CHILD_FAILED = 2;
 /** Matches a command that drains before it stops, and has its own time limit for that. */
 const WRAPPER_COMMAND = /(?:^|[\s/\\])(?:rollcall|consul)(?:\.exe)? run\s/;
@@ -69,7 +70,7 @@ Usage: rollcall lock [options] prefix child...
     flag(
       "int",
       "monitor-retry",
-      "How many times to retry an unresponsive agent, once per second, before the lock is considered lost. Default: 3.",
+      "How many times to retry an unresponsive agent, once per second, before the lock is considered lost. Default: 14.",
     ),
     flag("int", "n", "Maximum number of lock holders. Default: 1."),
     flag("text", "name", "Name of the session."),

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
+import { printable } from "../output/difference.ts";
 import { quote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
 import { copyPathOf, installFiles, isCopied } from "./machine/install-files.ts";
 import { planFiles } from "./machine/plan-files.ts";
@@ -66,7 +67,8 @@ Usage: rollcall secure install [options]
     const doubtful = plan.changes.filter(({ doubt }) => doubt !== undefined);
     if (plan.refusals.length > 0) {
       const edits = doubtful.filter(({ doubt }) => doubt === "edited").map(formatChange);
-      throw new Failure(`${edits.join("")}${plan.refusals.join("\n")}\nNothing was installed.`);
+      const refusals = plan.refusals.map(printable).join("\n");
+      throw new Failure(`${edits.join("")}${refusals}\nNothing was installed.`);
     }
 
     const owner = flags.text("owner") || `root:${groupOf(input.configDir)}`;
@@ -75,9 +77,9 @@ Usage: rollcall secure install [options]
     await installFiles(platform, owner, { ...plan, record });
     stdout(`Installed ${[...plan.after.keys()].join(", ")} in ${target}\n`);
     const deleted = plan.changes.filter(({ kind }) => kind === "delete").map(({ path }) => path);
-    if (deleted.length > 0) stdout(`Deleted ${deleted.join(", ")}\n`);
+    if (deleted.length > 0) stdout(`Deleted ${printable(deleted.join(", "))}\n`);
     if (plan.isComplete && plan.otherFiles.length > 0) {
-      stdout(`Kept ${plan.otherFiles.join(", ")}\n`);
+      stdout(`Kept ${printable(plan.otherFiles.join(", "))}\n`);
     }
     for (const change of doubtful.filter(isCopied)) {
       const copy = copyPathOf(target, change.path);
@@ -88,7 +90,7 @@ Usage: rollcall secure install [options]
 };
 
 const formatChange = ({ path, difference }: FileChange): string =>
-  [`Changes to ${path}:`, ...difference].join("\n  ") + "\n";
+  [`Changes to ${printable(path)}:`, ...difference].join("\n  ") + "\n";
 
 async function serve({
   flags,

@@ -2,7 +2,6 @@
 import type { Platform } from "../../../platform/index.ts";
 import { askRestartKeys } from "../../agent/plan-socket.ts";
 import { runProgram, tryProgram } from "./run-program.ts";
-import { hideSecretsInOutput } from "./settings-text.ts";
 
 const UNIT = "rollcall.service";
 /** Read replicas share the agent's files and executable. */
@@ -84,7 +83,7 @@ export async function disableAgent(platform: Platform): Promise<void> {
   await systemctl(platform, "disable", "--now", UNIT);
 }
 
-export async function readAgentLog(platform: Platform): Promise<string> {
+export function readAgentLog(platform: Platform): Promise<string> {
   const flags = [`--unit=${UNIT}`, `--lines=${LOG_LINES}`, "--output=cat", "--no-pager"];
-  return hideSecretsInOutput(await runProgram(platform, ["journalctl", ...flags]));
+  return runProgram(platform, ["journalctl", ...flags]);
 }

@@ -1,7 +1,8 @@
 /** `rollcall secure install` on a machine that already has files. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { writeFile } from "../../../agent/testkit.ts";
 import { RollcallError } from "../../../errors/index.ts";
+import type { Disk } from "../../../platform/index.ts";
 import { simPlatform } from "../../../platform/sim/index.ts";
 import { encodeMachineFiles } from "../machine-files.ts";
 import { installOn } from "../testkit.ts";
@@ -116,6 +117,25 @@ test("after a power loss at any step, an install of other files needs no -force"
   }
 });
 
+test("waits for the disk only after both the certificate and its key have their names", async () => {
+  const { platform, install } = createMachine();
+  const rename = vi.spyOn(platform.disk as Disk, "rename");
+  await install({ "tls/certificate.pem": "", "a.hcl": "", "tls/key.pem": "" });
+  expect(rename.mock.calls.map(([, to, options]) => [to, options?.isDurable])).toEqual([
+    [`${DIR}/a.hcl`, true],
+    [`${DIR}/tls/certificate.pem`, false],
+    [`${DIR}/tls/key.pem`, true],
+  ]);
+});
+
+test("prints no control characters from the machine's files", async () => {
+  const { install, write } = createMachine();
+  await write("\u001b[2J.txt", "");
+  expect((await install({ "a.hcl": "" })).stdout).toContain("Kept \\u{1b}[2J.txt\n");
+  await write("agent.hcl", "node_name = \u001b[2J");
+  expect((await install({ "agent.hcl": "" })).stderr).toContain("node_name = \\u{1b}[2J");
+});
+
 test("deletes no file outside of the directory that a record names", async () => {
   const { install, write, read } = createMachine();
   await write("../passwd", "root");
@@ -145,7 +165,9 @@ test.each([
   "pUqJrVyVRj5jsiYEkM/tFQ==",
   "AGE-SECRET-KEY-1QQPQ",
 ])("hides %s in a program's output", (secret) => {
-  expect(hideSecretsInOutput(`invalid value "${secret}"`)).toBe('invalid value "(hidden)"');
+  expect(hideSecretsInOutput(`invalid value "${secret}"`, new Map())).toBe(
+    'invalid value "(hidden)"',
+  );
 });
 
 test("a difference shows the values that are no secrets", () => {

@@ -17,6 +17,9 @@ export const isCopied = ({ path, doubt }: FileChange): boolean =>
 export const copyPathOf = (target: string, path: string): string =>
   `${target}/${RECORD_DIRECTORY}/${path.replaceAll("/", "-")}.replaced`;
 
+/** Returns the name of a new file until it has its owner and mode. */
+export const hiddenPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.tmp`);
+
 /**
  * Carries out a plan. The record accepts both versions of each file in between, so that a repeated
  * install doesn't mistake the work of an interrupted one for an edit.
@@ -97,15 +100,19 @@ export async function replaceFiles(
     await takeDirectory(platform, { target, owner }, name);
   }
 
-  const staged = [...files].flatMap(([name, text]) => {
-    const path = `${target}/${name}`;
-    return text === null ? [] : [{ path, text, hidden: `${dirname(path)}/.${basename(path)}.tmp` }];
+  const staged = [...files.keys()].toSorted().flatMap((name) => {
+    const [path, text = null] = [`${target}/${name}`, files.get(name)];
+    return text === null ? [] : [{ path, text, hidden: hiddenPathOf(path) }];
   });
   for (const { hidden, text } of staged) await disk.replace(hidden, Buffer.from(text));
   const hiddenPaths = staged.map(({ hidden }) => hidden);
   if (staged.length > 0) await setAccess(platform, owner, "640", hiddenPaths);
   await beforeRenames?.();
-  for (const { hidden, path } of staged) await disk.rename(hidden, path, { isDurable: true });
+  for (const [at, { hidden, path }] of staged.entries()) {
+    // A sync between a certificate and its key would store a pair with which no agent starts.
+    const isDurable = dirname(path) !== dirname(staged[at + 1]?.path ?? "");
+    await disk.rename(hidden, path, { isDurable });
+  }
   for (const [name, text] of files) if (text === null) await disk.remove(`${target}/${name}`);
 }
 

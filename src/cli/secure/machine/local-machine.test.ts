@@ -13,6 +13,7 @@ import { simExecutable, SimMachine } from "./sim-machine.testkit.ts";
 
 const configDir = "/etc/rollcall.d";
 const OWN = `${configDir}/own.hcl`;
+const DROP_IN = `${UNIT_PATH}.d/00-directories.conf`;
 const operator = await initCluster("10.0.0.1");
 const exported = decodeMachineFiles((await operator.secure("export", "server-1")).stdout).files;
 const [FIRST, SECOND] = [simExecutable("first"), simExecutable("second")];
@@ -227,9 +228,71 @@ test("lets the agent write to a data directory elsewhere", async () => {
   await lab.push('data_dir = "/srv/data" backup { path = "/srv/data/backups" }');
   // The agent's user could have made that directory a link.
   expect(lab.machine.programs.join("\n")).not.toContain("/srv/data/backups");
-  expect(await lab.machine.read(`${UNIT_PATH}.d/00-directories.conf`)).toContain(
-    "ReadWritePaths=/srv/data\n",
-  );
+  expect(await lab.machine.read(DROP_IN)).toContain("ReadWritePaths=-/srv/data\n");
+  await lab.push('data_dir = "/srv/data" backup { path = "/var/log/rollcall/backups" }');
+  expect(lab.machine.programs.join("\n")).not.toContain("/var/log/rollcall");
+});
+
+test("a server that goes back to its old data directory may write to it again", async () => {
+  await using lab = await startMachine();
+  const { machine } = lab;
+  await lab.push('data_dir = "/srv/old"');
+  machine.failsStart = async () => (await machine.read(DROP_IN)).includes("/srv/new");
+  await expect(lab.push('data_dir = "/srv/new"')).rejects.toThrow("failed");
+  expect(await lab.rollBack()).toMatchObject({ isRunning: true });
+  expect(await machine.read(DROP_IN)).toContain("/srv/old\n");
+  expect(await lab.plan('data_dir = "/srv/old"')).toMatchObject({ action: "nothing" });
+});
+
+test("refuses machines and directories that aren't set up for it", async () => {
+  await using lab = await startMachine();
+  const { machine } = lab;
+  const refusalsFor = async (dir: string) => {
+    const request = { ...lab.desired(""), configDir: dir };
+    return (await lab.connect((one) => one.call("plan", request))).refusals.join("\n");
+  };
+  expect(await refusalsFor("/etc/consul.d")).toContain("Use rollcall secure export");
+  expect(await refusalsFor("/opt/%h")).toContain("without special characters");
+  expect(await refusalsFor("/opt/a\nExecStartPre=+/bin/sh")).toContain("without special");
+  await machine.write("/home/deploy/.ssh/authorized_keys", "");
+  expect(await refusalsFor("/home/deploy")).toContain("is used for other things");
+  await machine.write("/opt/rollcall/web.hcl", "");
+  expect(await refusalsFor("/opt/rollcall")).toBe("");
+
+  machine.unitFlag = "-config-dir=/opt/other";
+  expect(await refusalsFor(configDir)).toContain("Use rollcall secure export");
+  machine.unitFlag = `-config-dir=${configDir}`;
+  const { disk } = machine.platform;
+  const realPath = disk.realPath.bind(disk);
+  disk.realPath = async (path) =>
+    path === STANDALONE_EXECUTABLE ? "/usr/local/lib/node_modules/rollcall/bin" : realPath(path);
+  expect(await refusalsFor(configDir)).toContain("npm has installed");
+});
+
+test("the plan names a file from 3.0.0 that may have edits, and its copy", async () => {
+  await using lab = await startMachine();
+  const { machine } = lab;
+  await machine.platform.disk.remove(`${configDir}/.install/record`);
+  await machine.write(OWN, "ui = true");
+  const copy = `${configDir}/.install/own.hcl.replaced`;
+  expect((await lab.plan("")).warnings).toEqual([expect.stringContaining(copy)]);
+  await lab.push("");
+  expect([await machine.read(copy), (await lab.plan("")).warnings]).toEqual(["ui = true", []]);
+});
+
+test("neither a refusal nor the log quotes a secret of the files", async () => {
+  await using lab = await startMachine();
+  const watch = 'watches = [{ type = "nope", args = ["curl", "s3cret&\\"value"] }]';
+  const { refusals } = await lab.plan(watch);
+  expect(refusals).toEqual([expect.stringContaining('"args":["curl","(hidden)"]')]);
+
+  await lab.push('acl { tokens { replication = "s3cret-value" } }');
+  lab.machine.platform.processes.register("journalctl", async (process) => {
+    process.print("[ERROR] could not use s3cret-value");
+    return 0;
+  });
+  const log = await lab.connect((one) => one.call("readLog", { configDir }));
+  expect(log).toContain("could not use (hidden)");
 });
 
 test("deletes the secrets of a removed name, but not those of its replacement", async () => {
@@ -239,6 +302,9 @@ test("deletes the secrets of a removed name, but not those of its replacement", 
     lab.connect((one) => one.call("retire", { configDir, keyIds, deletesFiles: true }));
   expect([await retire(["", "a".repeat(64)]), machine.agent.isUp]).toEqual(["other machine", true]);
 
+  // An interrupted install has left these.
+  await machine.write(`${configDir}/tls/.key.pem.tmp`, "");
+  await machine.write(`${configDir}/.agent.hcl.tmp`, "");
   expect(await retire([(await lab.read()).keyId])).toBe("retired");
   expect([machine.agent.isUp, machine.isEnabled]).toEqual([false, false]);
   const left = ["", "/tls", "/.install"].map((path) =>

@@ -19,7 +19,14 @@ import {
   systemctl,
 } from "./agent-unit.ts";
 import { Executable, hashFile } from "./executable.ts";
-import { installFiles, replaceFiles, restoreFiles } from "./install-files.ts";
+import {
+  copyPathOf,
+  hiddenPathOf,
+  installFiles,
+  isCopied,
+  replaceFiles,
+  restoreFiles,
+} from "./install-files.ts";
 import {
   readRecord,
   RECORD_DIRECTORY,
@@ -39,8 +46,8 @@ import type {
   ReplyOf,
   RequestOf,
 } from "./requests.ts";
-import { createUser, planService, setUpService } from "./set-up-service.ts";
-import { isConfigFile, valuesOf } from "./settings-text.ts";
+import { createUser, planService, restoreService, setUpService } from "./set-up-service.ts";
+import { hideSecretsInOutput, isConfigFile, valuesOf } from "./settings-text.ts";
 import { validateFiles } from "./validate-files.ts";
 
 const OWNER = "root:rollcall";
@@ -142,15 +149,16 @@ export class LocalMachine implements MachineRequests {
     return await askPing(this.#platform, RELOAD_SOCKET);
   }
 
-  readLog(): Promise<string> {
-    return readAgentLog(this.#platform);
+  async readLog({ configDir }: OnMachine): Promise<string> {
+    const log = await readAgentLog(this.#platform);
+    return hideSecretsInOutput(log, await this.#readConfigFiles(configDir));
   }
 
   async rollBack(request: RequestOf<"rollBack">): Promise<ReplyOf<"rollBack">> {
     const platform = this.#platform;
     const { configDir: target } = request;
     const { previous, ...record } = await readRecord(platform.disk, target);
-    const { isRunning, isStarting } = await readUnit(platform);
+    const { isRunning, isStarting, command } = await readUnit(platform);
     if (isStarting) {
       return { isRunning, notes: ["The agent is still starting, so nothing was put back."] };
     }
@@ -170,6 +178,8 @@ export class LocalMachine implements MachineRequests {
     if (previous.dataFormat !== undefined) {
       notes.push(await this.#restoreExecutable(request, previous.dataFormat, isRunning));
     }
+    const options = { executable: this.#executable.path, command };
+    await restoreService(platform, target, { ...record, previous }, options);
     await restoreFiles(platform, { target, owner: OWNER }, { ...record, previous });
     if (files.size > 0) notes.push("The previous files are back.");
 
@@ -191,9 +201,10 @@ export class LocalMachine implements MachineRequests {
 
     const { hashes } = await readRecord(disk, configDir);
     const saved = (await disk.list(`${configDir}/${RECORD_DIRECTORY}`)) ?? [];
+    const installed = [...UNRECORDED_FILES, ...Object.keys(hashes)];
     const paths = [
-      ...UNRECORDED_FILES,
-      ...Object.keys(hashes).filter((path) => path !== CERTIFICATE),
+      ...installed.filter((path) => path !== CERTIFICATE),
+      ...installed.map(hiddenPathOf),
       ...saved.map(({ name }) => `${RECORD_DIRECTORY}/${name}`),
       // It goes last, because a repeated request recognizes the machine by it.
       CERTIFICATE,
@@ -228,7 +239,7 @@ export class LocalMachine implements MachineRequests {
     if (!isBare && (await disk.realPath(path)).includes("/node_modules/")) {
       refusals.push("npm has installed Rollcall here. Use rollcall secure export for its files.");
     }
-    const warnings = [...service.warnings, ...validation.warnings];
+    const warnings = [...describeCopies(files), ...service.warnings, ...validation.warnings];
     return { files, service, unit, sha256, isBare, changesExecutable, refusals, warnings };
   }
 
@@ -270,11 +281,15 @@ export class LocalMachine implements MachineRequests {
 
   /** Returns the last value of a key in the files that the machine has now. */
   async #readSetting(configDir: string, key: string): Promise<string | undefined> {
+    return valuesOf(await this.#readConfigFiles(configDir), key).at(-1);
+  }
+
+  async #readConfigFiles(configDir: string): Promise<ReadonlyMap<string, string>> {
     const { disk } = this.#platform;
     const names = ((await disk.list(configDir)) ?? [])
       .filter(({ name, kind }) => kind === "file" && isConfigFile(name))
       .map(({ name }) => name);
-    return valuesOf(await readFiles(disk, configDir, names), key).at(-1);
+    return await readFiles(disk, configDir, names);
   }
 
   /** Returns the number in the file `data-format`, or "". A later version may have written it. */
@@ -297,6 +312,14 @@ export class LocalMachine implements MachineRequests {
     return pid === 0 ? "" : await hashFile(this.#platform.disk, `/proc/${pid}/exe`);
   }
 }
+
+const describeCopies = ({ target, changes }: FilePlan): readonly string[] =>
+  changes
+    .filter(isCopied)
+    .map(
+      ({ path }) =>
+        `Any edit of ${path} on this machine is undone. The old file is kept as ${copyPathOf(target, path)}.`,
+    );
 
 /** Returns the new text of each configuration file that changes, by its absolute path. */
 const changedSettings = ({ target, changes, after }: FilePlan): Record<string, string | null> =>

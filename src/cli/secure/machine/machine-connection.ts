@@ -5,6 +5,7 @@ import type { Clock } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
 import { readLines } from "../../base/read-lines.ts";
 import { MARKER, REFUSALS } from "./remote-command.ts";
+import { isReplyLine } from "./reply-shapes.ts";
 import type { MachineFacts, ReplyLine, ReplyOf, RequestName, RequestOf } from "./requests.ts";
 
 /** A machine ends a silent connection, so that a laptop that lost its network frees the lock. */
@@ -69,13 +70,18 @@ export class MachineConnection implements Disposable {
     this.#scheduleHeartbeat();
   }
 
-  /** @throws {Failure} with the machine's message, or `ConnectionEnded` */
+  /**
+   * @throws {Failure} with the machine's message, or `ConnectionEnded`
+   * @throws {SyntaxError} if the reply is damaged
+   */
   async call<Name extends RequestName>(
     name: Name,
     request: RequestOf<Name>,
   ): Promise<ReplyOf<Name>> {
     this.#stream.write(`${JSON.stringify({ name, request })}\n`);
-    const { reply, error } = JSON.parse(await this.#read()) as ReplyLine;
+    const line: unknown = JSON.parse(await this.#read());
+    if (!isReplyLine(name, line)) throw new SyntaxError(`invalid reply to ${name}`);
+    const { reply, error } = line as ReplyLine;
     if (error !== undefined) throw new Failure(error);
     return reply as ReplyOf<Name>;
   }

@@ -25,7 +25,8 @@ const SERVE = `secure install -push-protocol=${PROTOCOL_VERSION}`;
 const SCRIPT = [
   "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL",
   "cd /",
-  `say() { echo "${MARKER} $*"; }`,
+  // The quotes split the marker, because `sudo` repeats a command that it refuses.
+  `say() { echo ${MARKER.replace(":", '":')} $*"; }`,
   'refuse() { say refused "$1"; exit 1; }',
   'sum() { sha256sum <"$1" | cut -c1-64; }',
   '[ "$(uname -s)" = Linux ] && [ -d /run/systemd/system ] || refuse system',

@@ -1,11 +1,12 @@
 /** Gives a machine what the agent needs besides its files: the user, the unit and directories. */
 import { dirname, join } from "node:path/posix";
 import type { Platform } from "../../../platform/index.ts";
+import type { InstallRecord } from "./install-record.ts";
 import { sha256Of } from "./machine-connection.ts";
-import type { FilePlan } from "./plan-files.ts";
+import { readFiles, type FilePlan } from "./plan-files.ts";
 import { STANDALONE_EXECUTABLE } from "./remote-command.ts";
 import { runProgram, tryProgram } from "./run-program.ts";
-import { valuesOf } from "./settings-text.ts";
+import { isConfigFile, valuesOf } from "./settings-text.ts";
 import { UNIT_TEXT } from "./unit-text.ts";
 
 const UNIT_3_0_0_SHA256 = "d2bd14a5265aca6f0c610d990dc7f932315de4f07957115b03b7b551a8e4d982";
@@ -14,8 +15,12 @@ export const UNIT_PATH = "/etc/systemd/system/rollcall.service";
 const DROP_IN_PATH = `${UNIT_PATH}.d/00-directories.conf`;
 const UNIT_CONFIG_DIR = "/etc/rollcall.d";
 const HOME = "/var/lib/rollcall";
+/** The directories that systemd gives to the agent. */
+const AGENT_DIRECTORIES = [HOME, "/var/log/rollcall", "/run/rollcall", "/run/rollcall-reload"];
 /** Matches the paths that mean only themselves in a unit. */
 const PLAIN_PATH = /^(?:\/\w[\w.+-]*)+\/?$/;
+/** Matches what an interrupted first install can have left. */
+const OWN_ENTRY = /^(?:tls|\.install|\..+\.tmp)$/;
 
 export interface ServicePlan {
   /** The text of each unit file that changes, by its path. */
@@ -28,18 +33,18 @@ export interface ServicePlan {
   readonly warnings: readonly string[];
 }
 
-/**
- * @param executable the path of the machine's executable
- * @param command the command line of the machine's unit, or "" without one
- */
+interface ServiceOptions {
+  /** The path of the machine's executable. */
+  readonly executable: string;
+  /** The command line of the machine's unit, or "" without one. */
+  readonly command: string;
+  readonly isUpgrade?: boolean;
+}
+
 export async function planService(
   { disk }: Platform,
-  { target, after, record }: FilePlan,
-  {
-    executable,
-    command,
-    isUpgrade,
-  }: Readonly<{ executable: string; command: string; isUpgrade: boolean }>,
+  { target, after, record }: Pick<FilePlan, "target" | "after" | "record">,
+  { executable, command, isUpgrade = false }: ServiceOptions,
 ): Promise<ServicePlan> {
   const read = async (path: string) => Buffer.from((await disk.read(path)) ?? "").toString("utf8");
   const unitFiles = new Map<string, string>();
@@ -58,15 +63,16 @@ export async function planService(
   const [dataDir = HOME] = valuesOf(after, "data_dir").slice(-1);
   // Root must not create a directory within one of the agent's, where it could meet a link.
   const directories = [
-    ...[dataDir].filter((path) => !isWithin(path, HOME)),
+    dataDir,
     ...valuesOf(after, "backup.path")
       .slice(-1)
-      .filter((path) => path !== "" && !isWithin(path, HOME) && !isWithin(path, dataDir)),
-  ];
+      .filter((path) => path !== "" && !isWithin(path, dataDir)),
+  ].filter((path) => !AGENT_DIRECTORIES.some((own) => isWithin(path, own)));
   const start = `ExecStart=\nExecStart=${executable} agent -config-dir=${target}\n`;
   const lines = [
     ...(target === UNIT_CONFIG_DIR ? [] : [start]),
-    ...directories.map((path) => `ReadWritePaths=${path}\n`),
+    // With the hyphen, a missing directory for backups doesn't keep the agent from starting.
+    ...directories.map((path) => `ReadWritePaths=-${path}\n`),
   ];
   const dropIn = `# Written by rollcall secure push.\n[Service]\n${lines.join("")}`;
   const installed = await read(DROP_IN_PATH);
@@ -79,10 +85,19 @@ export async function planService(
     .map(
       (path) => `The path ${JSON.stringify(path)} must be absolute, without special characters.`,
     );
-  if (target === "/etc/consul.d" || (command !== "" && !command.includes(`${executable} agent`))) {
+  // For another directory, the drop-in sets the flag.
+  const words = [`${executable} agent`, ...(target === UNIT_CONFIG_DIR ? [target] : [])];
+  const isOtherCommand = command !== "" && !words.every((word) => command.includes(word));
+  if (target === "/etc/consul.d" || isOtherCommand) {
     refusals.push(
-      `The agent doesn't run as ${executable} under the rollcall unit. Use rollcall secure export to install its files.`,
+      `The rollcall unit doesn't run ${executable} with ${target}. Use rollcall secure export to install the agent's files.`,
     );
+  }
+  // Only root and the agent can enter it afterward, which would break /etc or a login's home.
+  const names = ((await disk.list(target)) ?? []).map(({ name }) => name);
+  const isAgents = target === UNIT_CONFIG_DIR || names.includes("agent.hcl");
+  if (!isAgents && !names.every((name) => isConfigFile(name) || OWN_ENTRY.test(name))) {
+    refusals.push(`${target} is used for other things. The agent needs a directory of its own.`);
   }
   const isCurrent = unit === UNIT_TEXT || unitFiles.has(UNIT_PATH);
   const unitSha256 = isCurrent ? sha256Of(UNIT_TEXT) : record.unitSha256;
@@ -115,4 +130,19 @@ export async function setUpService(
     await disk.makeDirectory(dirname(path));
     await disk.replace(path, Buffer.from(text), { mode: 0o644 });
   }
+}
+
+/** Makes the unit fit the files from before the last push, which may name other directories. */
+export async function restoreService(
+  platform: Platform,
+  target: string,
+  record: InstallRecord,
+  options: ServiceOptions,
+): Promise<void> {
+  const after = new Map(await readFiles(platform.disk, target, Object.keys(record.hashes)));
+  for (const [path, text] of Object.entries(record.previous?.files ?? {})) {
+    after.set(path, text ?? "");
+  }
+  const plan = await planService(platform, { target, after, record }, options);
+  if (plan.refusals.length === 0) await setUpService(platform, plan);
 }

@@ -14,6 +14,8 @@ type Setting = readonly [key: string, value: Exclude<Plain, object>];
 const SECRET_KEY = /key|token|secret|password|encrypt|url|header|license|notify|auth|args/;
 const PUBLIC_KEY =
   /^(?:revoked_keys$|node_meta\.|dns_config\.|services?\.(?:id|name|address|tags)$)|_(?:file|ttl|interval|timeout)$|\.(?:interval|timeout)$/;
+/** Shorter values of such keys are ordinary words, which a log needs. */
+const SECRET_MIN_LENGTH = 9;
 /** Matches a UUID, a backup key, and Base64 with padding, such as a gossip key. */
 const SECRET_TEXT =
   /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|AGE-SECRET-KEY-\w+|[\w+/]{22,}={1,2}(?!\w|"\S*")/gi;
@@ -74,8 +76,22 @@ function formatValue(key: string, value: Setting[1]): string {
   return isPublic ? JSON.stringify(withoutSecretParts(value)) : "(hidden)";
 }
 
-/** Hides what looks like a secret in the output of a program, which can quote its configuration. */
-export const hideSecretsInOutput = (output: string): string =>
-  withoutSecretParts(output)
+/**
+ * Hides the secrets in the output of a program, which can quote its configuration: those of
+ * `files`, and whatever else looks like one.
+ */
+export function hideSecretsInOutput(output: string, files: ReadonlyMap<string, string>): string {
+  const secrets = [...files]
+    .flatMap(([path, text]) => parseSettings(path, text) ?? [])
+    .filter(([key]) => SECRET_KEY.test(key) && !PUBLIC_KEY.test(key))
+    .map(([, value]) => String(value))
+    .filter(({ length }) => length >= SECRET_MIN_LENGTH)
+    .flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)])
+    .toSorted((a, b) => b.length - a.length);
+  return withoutSecretParts(
+    secrets.reduce((text, secret) => text.replaceAll(secret, "(hidden)"), output),
+  )
     .replace(SECRET_TEXT, "(hidden)")
-    .replaceAll(/[^\n\t]+/g, printable);
+    .replaceAll("\t", "  ")
+    .replaceAll(/[^\n]+/g, printable);
+}

@@ -47,6 +47,8 @@ export class SimMachine {
   /** Returns whether a start fails, given the text of the executable. */
   failsStart: (executable: string) => boolean | Promise<boolean> = () => false;
   isEnabled = false;
+  /** The flag that systemd reports for the unit's command. */
+  unitFlag = CONFIG_FLAG;
   readonly #format: "deb" | "rpm" | undefined;
   readonly #path: string;
   #isLocked = false;
@@ -180,7 +182,7 @@ export class SimMachine {
     if (verb === "show") {
       return `ActiveState=${agent.isUp ? "active" : "failed"}
 MainPID=${agent.isUp ? PID : 0}
-ExecStart=${this.#hasUnit ? `${this.#path} agent` : ""}
+ExecStart=${this.#hasUnit ? `${this.#path} agent ${this.unitFlag}` : ""}
 RestartKillSignal=12`;
     }
 

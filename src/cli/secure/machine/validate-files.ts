@@ -33,7 +33,7 @@ export async function validateFiles(
       await disk.replace(`${COPY}/${path}`, Buffer.from(withCopiedPaths(text)));
     }
     const { isOk, output } = await tryProgram(platform, [executable, "validate", "-quiet", COPY]);
-    const text = hideSecretsInOutput(output.replaceAll(COPY, target));
+    const text = hideSecretsInOutput(output.replaceAll(COPY, target), new Map(files));
     if (isOk) return { refusals: [], warnings: text === "" ? [] : [text] };
     const advice = text.includes("invalid config key") ? `\n${UPGRADE_ADVICE}` : "";
     return { refusals: [(text || `${executable} validate failed.`) + advice], warnings: [] };

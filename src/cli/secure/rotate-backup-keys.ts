@@ -1,7 +1,7 @@
 /** `rollcall secure rotate-backup-keys`: replaces both keys of the backups. */
 import { basename } from "node:path";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
-import { authorityFlag } from "./certificates/index.ts";
+import { authorityFlag, readAuthority } from "./certificates/index.ts";
 import {
   changeDirectory,
   directoryFlag,
@@ -37,10 +37,13 @@ Usage: rollcall secure rotate-backup-keys [options] [DIRECTORY]
 
     await changeDirectory(platform, root, async (directory) => {
       requireUpgraded(directory);
-      // A mistyped or unmounted path would get a recovery key that nobody takes offline.
-      if (((await disk.list(authority)) ?? []).length === 0) {
+      // Any other directory would get a recovery key that nobody takes offline.
+      await readAuthority(context, directory);
+      // A new file would lack the earlier keys, and then replace the copies that have them.
+      const recoveryFile = `${authority}/${basename(RECOVERY_BACKUP_KEY)}`;
+      if ((await disk.read(recoveryFile)) === undefined) {
         throw new Failure(
-          `${authority} is missing or empty. Pass the CA's directory with -authority.`,
+          `${recoveryFile} is missing. Copy it there, so that it keeps the earlier keys. If you've lost it, create an empty file.`,
         );
       }
       await addBackupKeys(context, root);

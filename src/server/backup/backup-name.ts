@@ -80,6 +80,11 @@ export function untilNextMs(
 
 interface Retention {
   readonly server: string;
+  /**
+   * Whether the unencrypted backups of other servers expire too. They contain the tokens, and a
+   * former leader would leave its own in a bucket forever.
+   */
+  readonly isEncrypting: boolean;
   readonly retain: number;
   readonly intervalMs: number;
   /** The current time. */
@@ -94,11 +99,11 @@ interface Retention {
  */
 export function expiredBackups(
   backups: readonly BackupName[],
-  { server, retain, intervalMs, wallMs }: Retention,
+  { server, isEncrypting, retain, intervalMs, wallMs }: Retention,
 ): readonly BackupName[] {
   if (retain === 0) return [];
   return backups
-    .filter((backup) => backup.server === server)
+    .filter((backup) => backup.server === server || (isEncrypting && !backup.isEncrypted))
     .toSorted((a, b) => b.wallMs - a.wallMs || b.index - a.index)
     .slice(retain)
     .filter((backup) => Math.abs(wallMs - backup.wallMs) >= retain * intervalMs);

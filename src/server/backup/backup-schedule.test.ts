@@ -409,32 +409,42 @@ test("a server with only a public key verifies its backup, and uploads no plaint
   expect(await indexIn(platform, stored, OTHER_KEY)).toBe(101);
 });
 
-test("a leader with a key replaces the cluster's unencrypted backups, unless they are damaged", async () => {
+test("a crash loop of a server with only a public key deletes no backup early", async () => {
   const platform = simPlatform({ seed: 1 });
-  const { objects } = await standInForS3(platform);
-  const path = (name: string) => `/bucket/prod/dc1-20010101T000000Z-${name}`;
-  objects.set(path("7-bbbbbbbb.snap"), await buffer(archiveOf(7)));
-  objects.set(path("8-bbbbbbbb.snap"), Buffer.from("damaged"));
-  objects.set(path("9-cccccccc.snap"), await buffer(archiveOf(9)));
-  await leadOnce(platform, {
-    location: BUCKET,
-    ownId: B,
-    retain: 0,
-    shouldEncrypt: false,
-    secretKey: KEY,
-  });
-  expect([...objects.keys()].filter((key) => key.endsWith(".snap"))).toHaveLength(4);
+  for (const _start of [1, 2, 3, 4]) await leadOnce(platform, { publicKeys: [OTHER_PUBLIC_KEY] });
+  expect(await filesOn(platform)).toHaveLength(4);
+});
 
-  const { Newest } = await leadOnce(platform, { location: BUCKET, secretKey: KEY });
-  expect([...objects.keys()].map((key) => key.replace(/.*Z-/, "")).toSorted()).toEqual([
-    "101-bbbbbbbb.snap.age",
-    "7-bbbbbbbb.snap.age",
-    "8-bbbbbbbb.snap",
-    "9-cccccccc.snap",
-  ]);
-  expect(Newest).toMatch(/-101-bbbbbbbb.snap.age$/);
-  const copy = objects.get(path("7-bbbbbbbb.snap.age")) ?? Buffer.of();
-  expect(await indexIn(platform, copy, KEY)).toBe(7);
+test.for([
+  ["a key", {}, ["7-cccccccc.snap"]],
+  ["retain = 0", { retain: 0 }, ["101-bbbbbbbb.snap", "7-cccccccc.snap"]],
+  ["encrypt = false", { shouldEncrypt: false }, ["101-bbbbbbbb.snap", "7-cccccccc.snap"]],
+] as const)(
+  "with %s, a former leader's unencrypted backup stays for a rollback, and then follows retain",
+  async ([, options, left]) => {
+    const platform = simPlatform({ seed: 1 });
+    const readOthers = async () =>
+      (await filesOn(platform)).filter((name) => !name.includes("aaaaaaaa")).toSorted();
+    await platform.disk.makeDirectory(DIRECTORY);
+    const foreign = `${DIRECTORY}/dc1-20010101T000000Z-7-cccccccc.snap`;
+    await platform.disk.replace(foreign, await buffer(archiveOf(7)));
+    await leadOnce(platform, { ownId: B });
+
+    for (const _hour of [0, 1]) {
+      await leadOnce(platform, { secretKey: KEY, ...options });
+      expect(await readOthers()).toEqual(["101-bbbbbbbb.snap", "7-cccccccc.snap"]);
+      await platform.clock.run(60 * MINUTE_MS);
+    }
+    await leadOnce(platform, { secretKey: KEY, ...options });
+    expect(await readOthers()).toEqual(left);
+  },
+);
+
+test("a server that has got a key saves an encrypted backup at once", async () => {
+  const platform = simPlatform({ seed: 1 });
+  await leadOnce(platform, {});
+  await leadOnce(platform, { secretKey: KEY });
+  expect(await filesOn(platform)).toEqual(["101-aaaaaaaa.snap", "101-aaaaaaaa.snap.age"]);
 });
 
 test("encrypts a backup while it is encoded, in short steps, and never writes plaintext", async () => {

@@ -11,9 +11,8 @@
  * A backup from before a restore does not count, so a server saves the restored data at once.
  *
  * With keys, an archive is encrypted before it reaches the storage. A server that cannot open the
- * newest backup, as after a key rotation, makes another one. It also encrypts the unencrypted
- * backups that count for its schedule: a former leader never deletes its own, which have the same
- * tokens.
+ * newest backup, as after a key rotation, or finds it unencrypted, makes another one. It never
+ * rewrites a backup: a rollback may need it, and the new key may turn out to be lost.
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { parseBackupLocation, UNUSED_BUCKET_TEXT } from "../../config/index.ts";
@@ -64,8 +63,6 @@ export interface BackupScheduleOptions extends BackupKeys {
 export class BackupSchedule {
   readonly #options: BackupScheduleOptions;
   readonly #cipher: BackupCipher;
-  /** Unencrypted backups that this process has failed to replace. */
-  readonly #leftUnencrypted = new Set<string>();
   /** Backups that could not be verified. They may still be in the storage. */
   readonly #unverified = new Set<string>();
   /** The newest backup that this process has verified. */
@@ -146,41 +143,33 @@ export class BackupSchedule {
   async #run(signal: AbortSignal): Promise<void> {
     const { platform, logger, location, intervalMs } = this.#options;
     while (!signal.aborted) {
-      let next: Deadline;
+      let delayMs = Math.min(RETRY_MS, intervalMs);
       try {
         const storage = await openBackupStorage(platform, parseBackupLocation(location), signal);
-        next = new Deadline(platform.clock, await this.#backUpIfDue(storage, signal));
+        delayMs = await this.#backUpIfDue(storage, signal);
         this.#isSeparate = await storage.isSeparateFrom(this.#options.dataDir);
         this.#lastError = "";
-        if (!signal.aborted) this.#firstRound.abort();
-        if (this.#cipher.isEncrypting) await this.#encryptEarlier(storage, next, signal);
       } catch (error) {
         if (signal.aborted) return;
-        next = new Deadline(platform.clock, Math.min(RETRY_MS, intervalMs));
         this.#lastError = messageOf(error);
         logger.error("backup failed", { location, error: this.#lastError });
-        this.#firstRound.abort();
       }
-      await next.wait(signal);
+      if (!signal.aborted) this.#firstRound.abort();
+      await new Deadline(platform.clock, delayMs).wait(signal);
     }
   }
 
-  /** Returns the stored backups that count for the schedule. */
-  async #list(storage: BackupStorage): Promise<BackupName[]> {
-    const { datacenter, serverIds } = this.#options;
+  /** Returns the time until the next backup. */
+  async #backUpIfDue(storage: BackupStorage, signal: AbortSignal): Promise<number> {
+    const { platform, datacenter, intervalMs, retain, ownId, serverIds } = this.#options;
+    const { isEncrypting } = this.#cipher;
     const servers = new Set(serverIds().map(serverTag));
-    return (await storage.list()).filter(
+    let stored = (await storage.list()).filter(
       (backup) =>
         backup.datacenter === datacenter &&
         servers.has(backup.server) &&
         !this.#unverified.has(backup.text),
     );
-  }
-
-  /** Returns the time until the next backup. */
-  async #backUpIfDue(storage: BackupStorage, signal: AbortSignal): Promise<number> {
-    const { platform, intervalMs, retain, ownId } = this.#options;
-    let stored = await this.#list(storage);
     const newest = newestBackup(stored);
     let delayMs = 0;
     if (newest === undefined || (await this.#isIntact(storage, newest, signal))) {
@@ -188,13 +177,15 @@ export class BackupSchedule {
       delayMs = untilNextMs(newest, { wallMs: platform.clock.wallMs(), intervalMs });
     } else stored = stored.filter((backup) => backup !== newest);
 
-    if (delayMs === 0 || this.#hasReplacedData(newest)) {
+    const lacksEncryption = isEncrypting && newest?.isEncrypted === false;
+    if (delayMs === 0 || lacksEncryption || this.#hasReplacedData(newest)) {
       this.#newest = await this.#backUp(storage, signal);
       stored.push(this.#newest);
       delayMs = intervalMs;
     }
 
-    const rules = { server: serverTag(ownId), retain, intervalMs, wallMs: platform.clock.wallMs() };
+    const [server, wallMs] = [serverTag(ownId), platform.clock.wallMs()];
+    const rules = { server, isEncrypting, retain, intervalMs, wallMs };
     for (const expired of expiredBackups(stored, rules)) {
       signal.throwIfAborted();
       await storage.remove(expired);
@@ -235,60 +226,17 @@ export class BackupSchedule {
   }
 
   /**
-   * Replaces unencrypted backups with encrypted copies, until the next backup is due. An original
-   * is deleted only after its copy was verified.
+   * Stores a backup of the current state, and reads it back to verify it.
+   *
+   * @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then
    */
-  async #encryptEarlier(
-    storage: BackupStorage,
-    next: Deadline,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const stored = await this.#list(storage);
-    const names = new Set(stored.map(({ text }) => text));
-    for (const original of stored) {
-      if (original.isEncrypted || this.#leftUnencrypted.has(original.text)) continue;
-      if (next.leftMs === 0) return;
-      try {
-        const copy = backupName({ ...original, isEncrypted: true });
-        // A failed write deletes its target, and the author of that copy may delete the original.
-        if (names.has(copy.text)) await this.#verify(storage, copy, signal);
-        else await this.#store(storage, copy, storage.read(original), signal);
-        if (original.text === this.#newest?.text) this.#newest = copy;
-        await storage.remove(original);
-      } catch (error) {
-        signal.throwIfAborted();
-        this.#leftUnencrypted.add(original.text);
-        const fields = { name: original.text, error: messageOf(error) };
-        this.#options.logger.warn(
-          "cannot replace an unencrypted backup; delete it manually",
-          fields,
-        );
-      }
-    }
-  }
-
-  /** Stores a backup of the current state. */
   async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
-    const { platform, datacenter, ownId, capture } = this.#options;
+    const { platform, logger, datacenter, ownId, capture } = this.#options;
     const { index, archive } = capture();
     const [wallMs, server] = [platform.clock.wallMs(), serverTag(ownId)];
     const isEncrypted = this.#cipher.isEncrypting;
     const name = backupName({ datacenter, wallMs, index, server, isEncrypted });
-    await this.#store(storage, name, archive, signal);
-    return name;
-  }
 
-  /**
-   * Writes a backup, and reads it back to verify it.
-   *
-   * @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then
-   */
-  async #store(
-    storage: BackupStorage,
-    name: BackupName,
-    archive: AsyncIterable<Uint8Array>,
-    signal: AbortSignal,
-  ): Promise<void> {
     let sizeBytes: number;
     let isWritten = false;
     try {
@@ -304,7 +252,8 @@ export class BackupSchedule {
       if (!isWritten) throw error;
       throw refused(`cannot verify the new backup ${name.text}: ${messageOf(error)}`);
     }
-    this.#options.logger.info("saved and verified a backup", { name: name.text, bytes: sizeBytes });
+    logger.info("saved and verified a backup", { name: name.text, bytes: sizeBytes });
+    return name;
   }
 }
 

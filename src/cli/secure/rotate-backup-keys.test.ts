@@ -2,7 +2,11 @@
 import { expect, test } from "vitest";
 import { agePublicKeyOf } from "../../platform/index.ts";
 import { initCluster, interruptWrite } from "./testkit.ts";
-import { BACKUP_KEY_SETTINGS, OPERATOR_BACKUP_KEY, RECOVERY_BACKUP_KEY } from "../backup/backup-keys.ts";
+import {
+  BACKUP_KEY_SETTINGS,
+  OPERATOR_BACKUP_KEY,
+  RECOVERY_BACKUP_KEY,
+} from "../backup/backup-keys.ts";
 
 const keysIn = (text: string): readonly string[] => text.match(/AGE-SECRET-KEY-1\w+/g) ?? [];
 
@@ -38,7 +42,11 @@ test.each([1, 2, 3])(
 test.each([
   ["an unmounted directory", "usb", "doesn't contain a CA"],
   ["the folder of the other key", "secure/operator", "doesn't contain a CA"],
-  ["a CA that is kept apart from the earlier keys", "secure/authority", "backup-key.txt is missing"],
+  [
+    "a CA that is kept apart from the earlier keys",
+    "secure/authority",
+    "backup-key.txt is missing",
+  ],
 ])("changes nothing if -authority is %s", async (_, path, message) => {
   const { platform, secure, read } = await initCluster("10.0.0.1");
   await platform.disk.rename(`secure/${RECOVERY_BACKUP_KEY}`, "offline.txt");

@@ -50,9 +50,13 @@ test.each([
 test("a server deletes only its own backups, the oldest first", () => {
   const all = [made(A, 1, 10), made(B, 0, 5), made(A, 3, 30), made(A, 2, 20), made(B, 4, 40)];
   const expired = (retain: number) =>
-    expiredBackups(all, { server: A, isEncrypting: false, retain, intervalMs: HOUR_MS, wallMs: NOON + 3 * HOUR_MS }).map(
-      ({ index }) => index,
-    );
+    expiredBackups(all, {
+      server: A,
+      isEncrypting: false,
+      retain,
+      intervalMs: HOUR_MS,
+      wallMs: NOON + 3 * HOUR_MS,
+    }).map(({ index }) => index);
   expect([expired(1), expired(2), expired(3), expired(0)]).toEqual([[20, 10], [10], [], []]);
 });
 

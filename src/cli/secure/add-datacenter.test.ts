@@ -126,6 +126,16 @@ test("takes the settings that all datacenters share from the primary one", async
   expect(await describeCertificate("dc3-server-1")).toBe("CN=server.dc3.consul 90");
 });
 
+test("new clients get the default token of the other clients, and not that of a server", async () => {
+  const { secure, read, write } = await initCluster(PRIMARY);
+  await write("secure/server-1/own.hcl", 'acl { tokens { default = "only-for-server-1" } }');
+  await secure("add-datacenter", "dc2", SECONDARY);
+  const [line] = /default = ".*"/.exec(await read("secure/client/agent.hcl")) ?? [];
+  for (const name of ["dc2-client", "dc2-server-1"]) {
+    expect(await read(`secure/${name}/agent.hcl`)).toContain(line);
+  }
+});
+
 test.each<[string, string]>([
   ["add-datacenter", "Missing NAME argument"],
   ["add-datacenter dc3", "Missing SERVER-ADDRESS argument"],

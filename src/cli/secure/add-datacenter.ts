@@ -21,6 +21,7 @@ import {
   addAgentDirectory,
   changeDirectory,
   findClusterDirectory,
+  readAgentDirectory,
   readDirectory,
   readTextFile,
   recordSsh,
@@ -140,7 +141,8 @@ async function addDatacenter(
       setting("backup.path") ||
       `${dataDir}/backups`,
     gossipKey: setting("encrypt"),
-    dnsToken: setting("acl.tokens.default"),
+    // The new clients get it too, and a server may have another default token than they may.
+    dnsToken: (await readAgentDirectory(disk, root, "client")).setting("acl.tokens.default"),
     servers: new Map(servers.map((address, at) => [serverNameOf(name, at), address])),
     tokens: { replication: earlier?.setting("acl.tokens.replication") ?? createSecret(platform) },
     authority,
@@ -189,7 +191,7 @@ function requireNoConflict(directory: ClusterDirectory, { name, servers }: Plan)
   });
   if (name === primary || isDifferent) {
     throw new Failure(
-      `${root} already contains datacenter ${name} with different servers. Change them with rollcall secure add-server -datacenter=${name} and rollcall secure remove, or remove the datacenter first (docs/datacenters/federation.md#remove-a-datacenter).`,
+      `${root} already contains datacenter ${name} with different servers. Change them with rollcall secure add-server -datacenter=${name} and rollcall secure remove (docs/datacenters/federation.md#correct-a-mistyped-address).`,
     );
   }
   if (record.removed.some((one) => servers.some((_, at) => one.name === serverNameOf(name, at)))) {

@@ -18,6 +18,7 @@ test("writes a server with the settings of the first one, which does not bootstr
   await write("secure/server-1/nat.hcl", 'advertise_addr_wan = "192.0.2.1"');
   const { exitCode, stdout } = await secure("add-server", "10.0.0.4");
   expect(exitCode).toBe(0);
+  expect(stdout).toContain("also install the other machines' files again");
   expect(stdout).toContain("Did not copy secure/server-1/only.hcl, because not all servers have");
   expect(stdout).toContain("Did not copy secure/server-1/nat.hcl, because it sets advertise_addr");
 

@@ -3,7 +3,7 @@ import type { CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { finishNewAgents, tokensOf } from "./agent-tokens.ts";
 import { readDirectory, type ClusterDirectory } from "./directory/index.ts";
-import { describeNextSteps } from "./steps.ts";
+import { describeJoinAddresses, describeNextSteps } from "./steps.ts";
 
 export const offlineFlag = flag(
   "bool",
@@ -37,5 +37,6 @@ export async function finishNewMachines(
   const needsTokens = !isOnlySsh && machines.flatMap(tokensOf).length > 0;
   const isCreating = needsTokens && isOnline(context, directory);
   if (isCreating) await finishNewAgents(context, root, names);
-  context.stdout(result + describeNextSteps(directory, machines, needsTokens && !isCreating));
+  const steps = describeNextSteps(directory, machines, needsTokens && !isCreating);
+  context.stdout(result + steps + describeJoinAddresses(directory, machines));
 }

@@ -1,4 +1,5 @@
 /** The steps that the `rollcall secure` commands print after they have written their files. */
+import { AUTO_CONFIG_DIRECTORY } from "./auto-config-files.ts";
 import { shellQuote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
 import type { ClusterDirectory, Machine } from "./directory/index.ts";
 import type { ExistingCluster } from "./existing-cluster.ts";
@@ -80,6 +81,23 @@ export function describeNextSteps(
   return `\nNext, update the machines:\n${destinations.join("")}${push}${alternative}`;
 }
 
+/** Returns how the other agents get the addresses of new servers, where no push delivers them. */
+export function describeJoinAddresses(
+  { root, isUpgraded, directories }: ClusterDirectory,
+  added: readonly Machine[],
+): string {
+  const server = added.find(({ role }) => role === "server");
+  if (server === undefined) return "";
+  if (!isUpgraded) {
+    return "The other agents need each new server in retry_join or retry_join_wan.\n";
+  }
+  const copies = directories
+    .filter(({ name }) => name.endsWith(AUTO_CONFIG_DIRECTORY))
+    .filter(({ datacenter }) => datacenter === server.datacenter)
+    .map(({ name }) => `Give your provisioning tool a new copy of ${root}/${name}.\n`);
+  return `Without push, also install the other machines' files again, for their join addresses.\n${copies.join("")}`;
+}
+
 export function describeNewCluster(directory: ClusterDirectory, backups: string): string {
   const { root, machines } = directory;
   const backupAdvice = backups.startsWith("s3://")
@@ -103,19 +121,33 @@ Afterward:
 `;
 }
 
-export function describeUpgrade({ root, machines, record }: ClusterDirectory): string {
+/** @param authority the directory of the CA's files */
+export function describeUpgrade(
+  { root, machines, record }: ClusterDirectory,
+  authority: string,
+): string {
   const option = directoryOption(root);
   const destinations = machines
     .filter(({ ssh }) => ssh === "")
     .map(({ name }) => `       rollcall secure upgrade${option} -ssh=${name}=USER@HOST\n`);
-  const sharedKey = `Once every client runs with its own key, revoke the shared one, and export again:
-       rollcall secure upgrade${option} -revoke-shared-key
-`;
+  const push = `${destinations.join("")}       rollcall secure push${option}`;
+  // The shared key is revoked last, once all machines run with the converted files.
+  if (record.sharedKeys.length === 0) {
+    return `\nNext, update the machines, or install their exports:\n${push}\n`;
+  }
+
   return `
 Next, update the machines. Rollcall 3.0.0 can't read the new files, so pass the new release:
-${destinations.join("")}       rollcall secure push${option} -release=DIRECTORY
+${push} -release=DIRECTORY
 If you deploy with another tool, upgrade Rollcall on each machine, and then install its export.
-${record.sharedKeys.length > 0 ? sharedKey : ""}`;
+Once every client runs with its own key, revoke the shared one, and export again:
+       rollcall secure upgrade${option} -revoke-shared-key
+
+Afterward:
+  - Replace all copies of ${root}/operator, because their certificates still expire.
+  - Backups are now encrypted, and can't be restored without a key. Keep an offline copy
+    of ${authority}/backup-key.txt with the CA's key.
+`;
 }
 
 export function describeEncryption(

@@ -79,7 +79,8 @@ Usage: rollcall secure upgrade [options]
     stdout(before.isUpgraded ? `${root} is already converted.\n` : `Converted ${root}.\n`);
     if (revokes) stdout("Revoked the key that the clients used to share.\n");
     for (const [name, ssh] of destinations) stdout(`The SSH destination of ${name} is ${ssh}.\n`);
-    stdout(describeUpgrade(await readDirectory(disk, root)));
+    const authority = flags.text("authority") || `${root}/authority`;
+    stdout(describeUpgrade(await readDirectory(disk, root), authority));
     return 0;
   },
 };

@@ -47,7 +47,10 @@ test("converts the directory, and changes nothing when it is repeated", async ()
   const shared = publicKeyId(new X509Certificate(await read("secure/client/tls/certificate.pem")));
   const before = await Promise.all(MACHINES.map(configOf));
   expect((await secure("upgrade", "-revoke-shared-key")).stderr).toContain("still need");
-  expect(await run("upgrade -offline -ssh=me@ -ssh=app-1=h")).toContain("-ssh=dc2-nodes/app-2=");
+  const steps = await run("upgrade -offline -ssh=me@ -ssh=app-1=h");
+  expect(steps).toContain("-ssh=dc2-nodes/app-2=");
+  expect(steps).toContain("copies of secure/operator");
+  expect(steps).toContain("secure/authority/backup-key.txt");
 
   const caEnd = new X509Certificate(await read("secure/operator/ca.pem")).validTo;
   const keys = new Set([shared]);
@@ -67,7 +70,7 @@ test("converts the directory, and changes nothing when it is repeated", async ()
   await run("upgrade -offline -authority=elsewhere");
   expect(await readAll()).toEqual(converted);
   expect((await exported("server-1")).files.get("cluster.hcl")).not.toContain(shared);
-  await run("upgrade -offline -revoke-shared-key");
+  expect(await run("upgrade -offline -revoke-shared-key")).not.toContain("-release");
   expect((await exported("server-1")).files.get("cluster.hcl")).toContain(shared);
 });
 
@@ -78,7 +81,7 @@ test("keeps the operator's edits, and where they apply", async () => {
     .concat('# Mine.\nlog_level = "debug"\n');
   await write("secure/server-1/agent.hcl", edited);
   await write("secure/server-2/bootstrap.hcl", "bootstrap_expect = 3\n");
-  await write("secure/server-2/a.json", '{"bootstrap_expect": 3, "ui": false}');
+  await write("secure/server-2/z.json", '{"bootstrap_expect": 3, "ui": false}');
   await write("secure/client/dns.hcl", "ports { dns = 53 }\n");
   await run("upgrade -offline");
 
@@ -86,7 +89,7 @@ test("keeps the operator's edits, and where they apply", async () => {
   expect(config).toContain('retry_join = [\n  "[fd00::9]:8301", # via NAT\n  ]');
   expect(config).toContain('# Mine.\nlog_level = "debug"\n');
   const { files } = await exported("server-2");
-  expect([files.has("bootstrap.hcl"), JSON.parse(files.get("a.json") ?? "")]).toEqual([
+  expect([files.has("bootstrap.hcl"), JSON.parse(files.get("z.json") ?? "")]).toEqual([
     false,
     { ui: false },
   ]);
@@ -130,12 +133,14 @@ test("finishes after an interruption at any write", { tags: "extended" }, async 
 });
 
 test("before the conversion, new machines get the old layout", async () => {
-  const { run, configOf, exported, read } = await openGolden();
+  const { run, configOf, exported, read, write } = await openGolden();
+  await write("secure/client/only-dc1.hcl", "ports { dns = 53 }\n");
   expect(await run("add-datacenter -offline dc3 10.3.0.1 10.3.0.2")).toContain("secure upgrade");
   await run("add-client -offline -datacenter=dc3 app-3");
   expect(await configOf("dc3-server-2")).toMatchObject({ bootstrapExpect: 2 });
   expect(await read("secure/server-2/join-dc3.hcl")).toContain('["10.3.0.1", "10.3.0.2"]');
   const { files } = await exported("app-3");
+  expect(files.has("only-dc1.hcl")).toBe(false);
   expect(files.get("agent.hcl")).toContain('retry_join = ["10.3.0.1", "10.3.0.2"]');
   expect(files.get("tls/key.pem")).toBe(await read("secure/dc3-client/tls/key.pem"));
   await run("upgrade -offline");

@@ -236,3 +236,11 @@ describe("after an interruption at any write", { tags: "ci" }, () => {
     }
   });
 });
+
+test("no machine gets a key that isn't that of its certificate", async () => {
+  const { secure, read, write } = await initCluster("10.0.0.1");
+  await secure("add-client", "app-1");
+  await write("secure/nodes/app-1/tls/key.pem", await read("secure/server-1/tls/key.pem"));
+  const { stdout, stderr } = await secure("export", "app-1");
+  expect([stdout, stderr]).toEqual(["", expect.stringContaining("with a matching key")]);
+});

@@ -40,8 +40,10 @@ export function findRemovals(
   for (const datacenter of directory.datacenters) {
     const servers = serversOf(directory, datacenter);
     if (servers.length === 0 || servers.some(({ name }) => !removals.has(name))) continue;
+    const whole =
+      datacenter === directory.primary ? "" : ` To remove it all, pass datacenters/${datacenter}.`;
     throw new Failure(
-      `${datacenter} would have no server left. Add the new servers first, with rollcall secure add-server -offline if the cluster is down. Nothing was changed.`,
+      `${datacenter} would have no server left. Add the new servers first, with rollcall secure add-server -offline if the cluster is down.${whole} Nothing was changed.`,
     );
   }
   return [...removals.values()];

@@ -8,7 +8,6 @@
 import { RollcallError } from "../../errors/index.ts";
 import { validateUuid, type AclTokenListStub } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { publicKeyId } from "../../tls/index.ts";
 import { readApiConfig } from "../api/api-config.ts";
 import { Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -17,19 +16,17 @@ import { syncTokens } from "./agent-tokens.ts";
 import {
   changeDirectory,
   findClusterDirectory,
-  parseCertificates,
   readDirectory,
-  readOptionalFile,
+  readKeys,
   removeHolder,
   requireUpgraded,
   updateRecord,
   type ClusterDirectory,
-  type Machine,
-  type Person,
   type RemovedName,
 } from "./directory/index.ts";
 import { prune, retireServer } from "./push/removed-machines.ts";
 import { ServerGroup } from "./push/server-group.ts";
+import { findRemovedDatacenter, removeDatacenter } from "./remove-datacenter.ts";
 import { findRemovals, fullNameOf, type Removal } from "./remove-names.ts";
 import { describeRemoval } from "./remove-steps.ts";
 
@@ -47,7 +44,8 @@ Usage: rollcall secure remove [options] NAME...
       $ rollcall secure remove server-3 app-1 alice
       $ rollcall secure push
 
-  If a name is ambiguous, use nodes/NAME, users/NAME or services/NAME.`,
+  If a name is ambiguous, use nodes/NAME, users/NAME or services/NAME. To
+  remove a secondary datacenter with all its machines, use datacenters/NAME.`,
   flags: [
     ...connectionFlags,
     flag(
@@ -66,6 +64,12 @@ Usage: rollcall secure remove [options] NAME...
     const before = await read();
     requireUpgraded(before);
     const tokens = isOffline ? undefined : await listTokens(context, before);
+    const datacenter = findRemovedDatacenter(before, args);
+    if (datacenter !== undefined) {
+      await removeDatacenter(context, root, datacenter);
+      return 0;
+    }
+
     const removals = findRemovals(before, args, tokens);
     if (!isOffline) await requireOtherCredential(context, before, removals);
 
@@ -138,20 +142,6 @@ async function entryOf(
   const { holder } = removal;
   const keys = [...(record.formerKeys[holder.name] ?? []), ...(await readKeys(disk, holder))];
   return { ...blank, ...holder, keys };
-}
-
-/**
- * Returns the ID of the holder's present key.
- *
- * @throws {Failure} if it is unknown, because then it would stay valid
- */
-async function readKeys(disk: Disk, { role, path }: Machine | Person): Promise<readonly string[]> {
-  const file = `${path}/${role === "person" ? "" : "tls/"}certificate.pem`;
-  const [certificate] = parseCertificates(await readOptionalFile(disk, file));
-  if (certificate !== undefined) return [publicKeyId(certificate)];
-  throw new Failure(
-    `${file} is missing or damaged, so its key can't be revoked. Restore it from a copy.`,
-  );
 }
 
 async function recordRemoval(

@@ -5,6 +5,7 @@
 import { basename, dirname } from "node:path";
 import { messageOf } from "../../../errors/index.ts";
 import { makeParentDirectory, pause, type Disk, type Platform } from "../../../platform/index.ts";
+import { publicKeyId } from "../../../tls/index.ts";
 import { Failure } from "../../base/command.ts";
 import { addressLine } from "../cluster-files.ts";
 import { AWAITS_TOKENS } from "./agent-directory.ts";
@@ -19,7 +20,7 @@ import {
 } from "./cluster-directory.ts";
 import { encodeRecord, readRecord, RECORD_FILE, type ClusterRecord } from "./cluster-record.ts";
 import { DERIVED_FILE, derivedConfig } from "./derived-files.ts";
-import { readOptionalFile } from "./read-files.ts";
+import { parseCertificates, readOptionalFile } from "./read-files.ts";
 
 type DiskAndClock = Pick<Platform, "disk" | "clock">;
 
@@ -194,22 +195,41 @@ export const addAgentDirectory = (
 ): Promise<void> => addDirectory(disk, path, new Map([...files, [AWAITS_TOKENS, ""]]));
 
 /**
+ * Returns the ID of the holder's present key.
+ *
+ * @throws {Failure} if it is unknown, because then it would stay valid
+ */
+export async function readKeys(
+  disk: Disk,
+  { role, path }: Machine | Person,
+): Promise<readonly string[]> {
+  const file = `${path}/${role === "person" ? "" : "tls/"}certificate.pem`;
+  const [certificate] = parseCertificates(await readOptionalFile(disk, file));
+  if (certificate !== undefined) return [publicKeyId(certificate)];
+  throw new Failure(
+    `${file} is missing or damaged, so its key can't be revoked. Restore it from a copy.`,
+  );
+}
+
+/**
  * Records that a machine or a person is removed, and deletes its directory. Call it within
  * `changeDirectory`.
  *
  * @param keys the IDs of its current public keys; its former keys are revoked too
+ * @param sharedTokens those that end with it, besides its own
  */
 export async function removeHolder(
   disk: Disk,
   { root }: ClusterDirectory,
   holder: Machine | Person,
   keys: readonly string[],
+  sharedTokens: readonly string[] = [],
 ): Promise<void> {
   const { name, role, path, token } = holder;
   const { node = "", datacenter = "", address = "", ssh = "" } = role === "person" ? {} : holder;
   await writeRecord(disk, root, (record) => {
     const all = [...new Set([...(record.formerKeys[name] ?? []), ...keys])];
-    const tokens = token === "" ? [] : [token];
+    const tokens = [token, ...sharedTokens].filter((one) => one !== "");
     const entry = { name, role, node, datacenter, address, ssh, keys: all, tokens };
     return {
       removed: [...record.removed, entry],

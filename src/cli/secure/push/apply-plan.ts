@@ -12,7 +12,7 @@ import { changeMachine, onMachine, reconnect } from "./change-machine.ts";
 import { formatParagraphs } from "./format-plan.ts";
 import { isUpgrade, type DatacenterPlan, type PushPlan } from "./plan-push.ts";
 import { hasChanges, type Problem, type Push, type Target } from "./read-machines.ts";
-import { forgetDestination, prune, retire } from "./removed-machines.ts";
+import { forgetDestination, prune, pruneFromWan, retire } from "./removed-machines.ts";
 import { rollServers } from "./roll-servers.ts";
 import { saveBackup } from "./save-backup.ts";
 import { Unreachable, type SshSession } from "./ssh-session.ts";
@@ -201,7 +201,8 @@ async function finishRemovals(push: Push, { group, removals }: DatacenterPlan): 
     const isReused = directory.machines.some(
       (machine) => machine.node === node && machine.datacenter === datacenter,
     );
-    if (!isReused) await prune(group, node);
+    if (datacenter !== group.datacenter) await pruneFromWan(group, former);
+    else if (!isReused) await prune(group, node);
     await forgetDestination(push, former);
   });
 }

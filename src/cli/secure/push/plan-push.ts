@@ -85,6 +85,9 @@ export async function planPush(
   const involved = [...machines, ...removed, ...(restore ? [restore] : [])].map(
     ({ datacenter }) => datacenter,
   );
+  // The machines of a removed datacenter are left to the primary one.
+  const homeOf = ({ datacenter }: RemovedName): string =>
+    directory.datacenters.includes(datacenter) ? datacenter : directory.primary;
   const candidates = groups
     .filter(({ datacenter }) => datacenter === directory.primary || involved.includes(datacenter))
     .map((group): DatacenterPlan => {
@@ -98,7 +101,7 @@ export async function planPush(
           .filter((server) => !machines.includes(server))
           .flatMap(({ name }) => reading.serverFacts.get(name) ?? []),
         clients: own.filter(({ machine }) => machine.role === "client"),
-        removals: removals.filter(({ former }) => former.datacenter === group.datacenter),
+        removals: removals.filter(({ former }) => homeOf(former) === group.datacenter),
         isNew: backup !== undefined || (!isCreated && group.servers.length > 0),
         backup,
       };

@@ -63,6 +63,18 @@ export async function prune(group: ServerGroup, node: string): Promise<void> {
   await prefixErrors(`Error removing ${node} from the member list`, leaving);
 }
 
+/** Deletes a server of a removed datacenter from the WAN pool. */
+export async function pruneFromWan(group: ServerGroup, former: RemovedName): Promise<void> {
+  if (former.role !== "server") return;
+  const path = `${former.node}.${former.datacenter}`;
+  const api = await group.findApi();
+  const errorPrefix = `Error removing ${path} from the WAN pool`;
+  const listing = api.call("GET /v1/agent/members", { query: { wan: "1" } });
+  if (!(await prefixErrors(errorPrefix, listing))?.some(({ Name }) => Name === path)) return;
+  const query = { prune: true, wan: true };
+  await prefixErrors(errorPrefix, api.call("PUT /v1/agent/force-leave/:node", { path, query }));
+}
+
 /** Records that later pushes needn't connect to a removed machine, whose address may be reused. */
 export function forgetDestination({ context, directory }: Push, done: RemovedName): Promise<void> {
   const isDone = ({ name, keys }: RemovedName): boolean =>

@@ -553,7 +553,7 @@ export interface Settings {
   readonly retry_max?: number;
   /** Number of failed `retry_join_wan` attempts before the agent exits. Set to 0 to retry forever. Default: 0. */
   readonly retry_max_wan?: number;
-  /** Public keys whose certificates the agent refuses, on every port and when it connects to others. A reload also closes their open connections. Each entry is the SHA-256 hash of a key in DER form, as 64 lowercase hexadecimal digits. The key of an intermediate CA that isn't in `ca_file` revokes all that it has signed. `rollcall secure remove` maintains this list. */
+  /** Public keys whose certificates the agent refuses, on every port with `verify_incoming` and when it connects to others. A reload also closes their open connections. Each entry is the SHA-256 hash of a key in DER form, as 64 lowercase hexadecimal digits. Listing a CA's key doesn't revoke the certificates that it has signed. `rollcall secure remove` maintains this list. */
   readonly revoked_keys?: readonly string[];
   readonly rpc?: {
     /** Lets Consul agents subscribe to service changes on this server. Consul 1.10 and later require this unless they set `use_streaming_backend = false`. Default: true. */

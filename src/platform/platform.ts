@@ -262,17 +262,13 @@ export interface TlsOptions {
   readonly alpn?: readonly string[];
   /** Whether the peer is trusted, with the same effect as in `TlsServerOptions`. */
   readonly isPeerTrusted?: boolean;
-  /** Called at the end of the handshake, which fails with the error that this function throws. */
-  readonly admit?: (peer: TlsPeer) => void;
+  readonly admit?: AdmitPeer;
 }
-export interface TlsPeer {
-  /** The encrypted connection. */
-  readonly stream: Duplex;
-  /** All certificates that the peer has sent, its own first. */
-  readonly certificates: readonly X509Certificate[];
-  /** Whether the peer resumed a session. Then only its own certificate is known. */
-  readonly isResumed: boolean;
-}
+/**
+ * Called at the end of a handshake, with the encrypted connection and the peer's own certificate.
+ * The handshake fails with the error that this function throws.
+ */
+export type AdmitPeer = (stream: Duplex, certificate: X509Certificate | undefined) => void;
 export interface AcceptedTls {
   readonly stream: Duplex;
   /** The protocol of `alpn` that was negotiated; "" if the client offered none. */
@@ -296,8 +292,7 @@ export interface TlsServerOptions {
    * certificate is still verified, but a hostile one can block the process for seconds.
    */
   readonly isPeerTrusted?: boolean;
-  /** Called at the end of the handshake, which fails with the error that this function throws. */
-  readonly admit?: (peer: TlsPeer) => void;
+  readonly admit?: AdmitPeer;
 }
 export interface NetworkInterface {
   readonly name: string;

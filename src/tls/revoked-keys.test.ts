@@ -3,34 +3,20 @@ import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import type { Duplex } from "node:stream";
 import { connect } from "node:tls";
-import { AsnConvert } from "@peculiar/asn1-schema";
-import { Certificate } from "@peculiar/asn1-x509";
 import { describe, expect, test } from "vitest";
 import type { TlsConfig } from "../config/index.ts";
 import { hostPort, type IpAddress } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
+import { reencode, withUnknownKey } from "./revoked-keys.testkit.ts";
 import { publicKeyId } from "./revoked-keys.ts";
-import { configurator, listen, pem, testFile, tlsConfig } from "./testkit.ts";
+import { configurator, listen, pem, tlsConfig } from "./testkit.ts";
 import { loadTls, type TlsConfigurator } from "./tls-configurator.ts";
 
 const { network, disk } = nodePlatform();
 const { signal } = new AbortController();
+/** At a higher level, OpenSSL sends no certificate whose key it can't read. */
+const ciphers = "DEFAULT:@SECLEVEL=0";
 const idOf = (file: string): string => publicKeyId(new X509Certificate(pem(file)));
-
-const P256_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
-
-/** Returns the certificate with the other signature that is valid for it: (r, n - s). */
-function reencode(text: string): string {
-  const certificate = AsnConvert.parse(new X509Certificate(text).raw, Certificate);
-  const signature = Buffer.from(certificate.signatureValue);
-  const r = signature.subarray(2, 4 + signature.readUInt8(3));
-  const s = P256_ORDER - BigInt(`0x${signature.subarray(4 + r.length).toString("hex")}`);
-  const digits = Buffer.from(s.toString(16).padStart(66, "0"), "hex");
-  const other = digits.subarray(digits.findIndex((_, at) => digits.readUInt16BE(at) > 0x7f));
-  const body = [...r, 2, other.length, ...other];
-  certificate.signatureValue = Uint8Array.of(0x30, body.length, ...body).buffer;
-  return new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString();
-}
 
 type Accept = (tls: TlsConfigurator, stream: Duplex, peer: IpAddress) => Promise<unknown>;
 const PORTS: Record<string, Accept> = {
@@ -53,7 +39,7 @@ async function serve(accept: Accept, settings: TlsConfig) {
     });
   });
   const open = (cert: string, key: string, session?: Buffer) =>
-    connect({ ...listener.address, cert, key, session, rejectUnauthorized: false }).on(
+    connect({ ...listener.address, cert, key, session, ciphers, rejectUnauthorized: false }).on(
       "error",
       () => {},
     );
@@ -95,22 +81,24 @@ describe.each(Object.entries(PORTS))("the %s port", (_, accept) => {
     expect(await echoes(port.open(disguised, pem("client.key")))).toBe(false);
   });
 
-  test("refuses all that a revoked intermediate has signed, also in a resumed session", async () => {
-    const caFile = testFile("chained-root.pem");
-    await using port = await serve(accept, tlsConfig("server", { verifyIncoming: true, caFile }));
-    // TLS doesn't require that the issuer comes second.
-    const chain = ["chained.pem", "other-ca.pem", "chained-ca.pem"].map(pem).join("");
-    const client = (session?: Buffer) => port.open(chain, pem("chained.key"), session);
+  test("closes and refuses a resumed session", async () => {
+    await using port = await serve(accept, settings);
+    const client = (session?: Buffer) => port.open(pem("client.pem"), pem("client.key"), session);
     const first = client();
     const [session] = (await once(first.resume(), "session")) as [Buffer];
     const resumed = client(session);
-    expect([await echoes(first), await echoes(resumed)]).toEqual([true, true]);
-    expect(resumed.isSessionReused()).toBe(true);
+    expect([await echoes(resumed), resumed.isSessionReused()]).toEqual([true, true]);
 
-    await revoke(port.tls, "chained-ca.pem");
-    for (const stream of [first, resumed, client(), client(session)]) {
-      expect(await echoes(stream)).toBe(false);
-    }
+    await revoke(port.tls, "client.pem");
+    expect([await echoes(resumed), await echoes(client(session))]).toEqual([false, false]);
+  });
+
+  test("ignores an unreadable key in a further certificate of the chain", async () => {
+    await using port = await serve(accept, settings);
+    const chain = pem("client.pem") + withUnknownKey(pem("other-ca.pem"));
+    expect(await echoes(port.open(chain, pem("client.key")))).toBe(true);
+    await revoke(port.tls, "client.pem");
+    expect(await echoes(port.open(chain, pem("client.key")))).toBe(false);
   });
 });
 

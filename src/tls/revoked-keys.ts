@@ -7,7 +7,7 @@
 import { createHash, type X509Certificate } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { RollcallError } from "../errors/index.ts";
-import type { TlsPeer } from "../platform/index.ts";
+import type { AdmitPeer } from "../platform/index.ts";
 
 /** Returns how `revoked_keys` names a certificate's key: the SHA-256 hash of its DER form. */
 export const publicKeyId = ({ publicKey }: X509Certificate): string =>
@@ -15,44 +15,34 @@ export const publicKeyId = ({ publicKey }: X509Certificate): string =>
     .update(publicKey.export({ type: "spki", format: "der" }))
     .digest("hex");
 
-interface OpenConnection {
-  readonly keyIds: readonly string[];
-  readonly isResumed: boolean;
-}
-
 export class RevokedKeys {
   #revoked: ReadonlySet<string>;
-  readonly #open = new Map<Duplex, OpenConnection>();
+  /** The ID of each connected peer's key. */
+  readonly #open = new Map<Duplex, string>();
 
   constructor(keyIds: readonly string[]) {
     this.#revoked = new Set(keyIds);
   }
 
   /**
-   * Checks the peer of a new connection, and remembers its keys until the connection closes.
+   * Checks the peer of a new connection, and remembers its key until the connection closes.
    *
-   * @throws {RollcallError} `net/dial` if its key or an issuer's is revoked
+   * @throws {RollcallError} `net/dial` if the key is revoked
    */
-  readonly admit = ({ stream, certificates, isResumed }: TlsPeer): void => {
-    const keyIds = certificates.map(publicKeyId);
-    const revoked = keyIds.find((id) => this.#revoked.has(id));
-    if (revoked !== undefined) {
-      throw new RollcallError("net/dial", `tls: the certificate's key ${revoked} is revoked`);
+  readonly admit: AdmitPeer = (stream, certificate) => {
+    if (certificate === undefined) return;
+    const keyId = publicKeyId(certificate);
+    if (this.#revoked.has(keyId)) {
+      throw new RollcallError("net/dial", `tls: the certificate's key ${keyId} is revoked`);
     }
-    if (keyIds.length === 0 || stream.destroyed) return;
-    this.#open.set(stream, { keyIds, isResumed });
+    if (stream.destroyed) return;
+    this.#open.set(stream, keyId);
     stream.once("close", () => this.#open.delete(stream));
   };
 
-  /** Uses another list, and closes the connections that it may concern. */
+  /** Uses another list, and closes the connections of its keys. */
   replace(keyIds: readonly string[]): void {
-    const added = new Set(keyIds.filter((id) => !this.#revoked.has(id)));
     this.#revoked = new Set(keyIds);
-    if (added.size === 0) return;
-    for (const [stream, connection] of this.#open) {
-      // A resumed session doesn't show the issuers of its certificate. The peer can't resume it
-      // again, because each reload creates new keys for session tickets.
-      if (connection.isResumed || connection.keyIds.some((id) => added.has(id))) stream.destroy();
-    }
+    for (const [stream, keyId] of this.#open) if (this.#revoked.has(keyId)) stream.destroy();
   }
 }

@@ -112,7 +112,7 @@ export const TLS_KEYS: readonly KeyRow[] = [
   derived(`${INTRO_TOKEN}.not_before_leeway`, "duration", "0s",
     "How long before its expiration an intro token becomes valid if it has no not-before or issued-at time. `0s` means 150 seconds."),
   copied("revoked_keys", "texts", [], "tls.revokedKeys",
-    "Public keys whose certificates the agent refuses, on every port and when it connects to others. A reload also closes their open connections. Each entry is the SHA-256 hash of a key in DER form, as 64 lowercase hexadecimal digits. The key of an intermediate CA that isn't in `ca_file` revokes all that it has signed. `rollcall secure remove` maintains this list.",
+    "Public keys whose certificates the agent refuses, on every port with `verify_incoming` and when it connects to others. A reload also closes their open connections. Each entry is the SHA-256 hash of a key in DER form, as 64 lowercase hexadecimal digits. Listing a CA's key doesn't revoke the certificates that it has signed. `rollcall secure remove` maintains this list.",
     { reloads: true }),
   copied("enable_agent_tls_for_checks", "flag", false, "tls.isUsedForChecks",
     "Makes TLS health checks trust the CAs in `ca_file`, present the agent's certificate and expect the name in `server_name`.",

@@ -6,7 +6,7 @@ import type { X509Certificate } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Duplex } from "node:stream";
-import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
+import type { ConnectionOptions, PeerCertificate, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
@@ -16,13 +16,7 @@ import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
 import { authorityBlocks, certificateBlocks, chainBlocks, normalizePrivateKey } from "./pem.ts";
 import { RecordLimit } from "./record-limit.ts";
-import type {
-  AcceptedTls,
-  TlsContext,
-  TlsOptions,
-  TlsPeer,
-  TlsServerOptions,
-} from "../platform.ts";
+import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 const NOT_VERIFIED = "tls: failed to verify certificate: ";
 const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
@@ -83,7 +77,7 @@ export async function secure(
         ? create(stream)
         : withHandshakeLimits(stream, "SERVER", create);
     await handshake(secured, options, signal);
-    options.admit?.(peerOf(secured));
+    options.admit?.(secured, peerCertificateOf(secured));
     limitRecords(secured);
     return secured;
   } catch (error) {
@@ -92,13 +86,14 @@ export async function secure(
   }
 }
 
-/** Call this once for a connection: Node returns the issuers only the first time. */
-function peerOf(secured: TLSSocket): TlsPeer {
-  const certificates: X509Certificate[] = [];
-  for (let one = secured.getPeerX509Certificate(); one; one = one.issuerCertificate) {
-    certificates.push(one);
-  }
-  return { stream: secured, certificates, isResumed: secured.isSessionReused() };
+/**
+ * Returns the peer's own certificate, if it has sent one. With `getPeerX509Certificate`, Node would
+ * never free the other certificates of the chain.
+ */
+function peerCertificateOf(secured: TLSSocket): X509Certificate | undefined {
+  const { X509Certificate } = process.getBuiltinModule("node:crypto");
+  const { raw }: Partial<PeerCertificate> = secured.getPeerCertificate() ?? {};
+  return raw && new X509Certificate(raw);
 }
 
 /**
@@ -330,10 +325,9 @@ export async function secureAccepted(
     const create = (socket: Duplex): TLSSocket => new TLSSocket(socket, settings);
     const isCheap = isPeerTrusted || (!requiresCertificate && hasFinalHello(stream));
     const secured = isCheap ? create(stream) : withHandshakeLimits(stream, "CLIENT", create);
-    const peer = await serverHandshake(secured, requiresCertificate, signal);
-    admit?.(peer);
+    const certificate = await serverHandshake(secured, requiresCertificate, signal);
+    admit?.(secured, certificate);
     limitRecords(secured);
-    const [certificate] = peer.certificates;
     return {
       stream: secured,
       protocol: typeof secured.alpnProtocol === "string" ? secured.alpnProtocol : "",
@@ -346,11 +340,12 @@ export async function secureAccepted(
   }
 }
 
+/** Returns the certificate of the client, if it has one. */
 function serverHandshake(
   secured: TLSSocket,
   requiresCertificate: boolean,
   signal: AbortSignal,
-): Promise<TlsPeer> {
+): Promise<X509Certificate | undefined> {
   return new Promise((resolve, reject) => {
     let isSettled = false;
     // `fail` is also called when the connection closes after a successful handshake. It then
@@ -380,11 +375,13 @@ function serverHandshake(
     });
     secured.on("secure", () => {
       settled();
-      const peer = peerOf(secured);
-      const refused = requiresCertificate ? clientCertificateError(secured, peer) : undefined;
+      const certificate = peerCertificateOf(secured);
+      const refused = requiresCertificate
+        ? clientCertificateError(secured, certificate)
+        : undefined;
       if (refused === undefined) {
         isSettled = true;
-        resolve(peer);
+        resolve(certificate);
       } else {
         fail(refused);
         secured.destroy();
@@ -403,10 +400,10 @@ function serverHandshake(
  */
 function clientCertificateError(
   secured: TLSSocket,
-  { certificates: [certificate], isResumed }: TlsPeer,
+  certificate: X509Certificate | undefined,
 ): string | undefined {
   if (certificate === undefined) return "tls: client didn't provide a certificate";
-  if (isResumed && Date.parse(certificate.validTo) <= nodeClock.wallMs()) {
+  if (secured.isSessionReused() && Date.parse(certificate.validTo) <= nodeClock.wallMs()) {
     return NOT_VERIFIED + EXPIRED;
   }
   const error = verificationErrorOf(secured);

@@ -81,7 +81,7 @@ export async function secureSimulated(
       certificate: server.requiresCertificate ? (context.cert ?? "") : "",
     };
     stream.write(handshakeRecord(answer));
-    options.admit?.({ stream, certificates: chain, isResumed: false });
+    options.admit?.(stream, chain[0]);
     return stream;
   } catch (error) {
     stream.destroy();
@@ -126,7 +126,7 @@ export async function secureAcceptedSimulated(
       const failure = chainError(chain, context, nowMs(), "client");
       if (failure !== undefined) throw new RollcallError("net/dial", verificationText(failure));
     }
-    admit?.({ stream, certificates: chain, isResumed: false });
+    admit?.(stream, leaf);
 
     return {
       stream,

@@ -29,7 +29,7 @@ const GUIDES = {
     ...follow("runbooks/restore", "Restore new servers without push"),
     ...follow("runbooks/restore", "Verify"),
   ],
-  removeDatacenter: follow("datacenters/federation", "Remove a datacenter"),
+  removeDatacenter: follow("datacenters/federation", "Remove a datacenter without push"),
 };
 
 /** Returns the same jobs from the guides of the previous release, whose program runs `init`. */

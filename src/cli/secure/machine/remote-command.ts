@@ -19,6 +19,7 @@ export const UPLOADED_EXECUTABLE = `${UPLOAD_DIRECTORY}/rollcall`;
 /** The same for files with secrets, which stay in memory there. */
 export const SCRATCH_DIRECTORY = "/run/rollcall-push";
 
+const LOCK_FILE = `${SCRATCH_DIRECTORY}.lock`;
 const SERVE = `secure install -push-protocol=${PROTOCOL_VERSION}`;
 
 /** It has no single quote, backslash, `!` or line break, so every login shell passes it on. */
@@ -31,7 +32,7 @@ const SCRIPT = [
   'sum() { sha256sum <"$1" | cut -c1-64; }',
   '[ "$(uname -s)" = Linux ] && [ -d /run/systemd/system ] || refuse system',
   "command -v flock >/dev/null && command -v sha256sum >/dev/null || refuse tools",
-  `umask 077; exec 9>${SCRATCH_DIRECTORY}.lock; umask 022`,
+  `umask 077; exec 9>${LOCK_FILE}; umask 022`,
   // The previous connection may still be deleting its files.
   "flock -w 3 9 || refuse locked",
   `clean() { rm -rf ${UPLOAD_DIRECTORY} ${SCRATCH_DIRECTORY}; }`,
@@ -62,7 +63,7 @@ export const REFUSALS: Readonly<Record<string, string>> = {
   system:
     "The machine doesn't run Linux with systemd. Use rollcall secure export to install its files.",
   tools: "The machine lacks flock or sha256sum. Install util-linux and coreutils.",
-  locked: "Another push is connected to the machine. Wait for it to finish.",
+  locked: `Another push is connected to the machine. Wait for it to finish. If it has lost its network, end the processes that have ${LOCK_FILE} open.`,
   space: `The executable could not be written to ${UPLOAD_DIRECTORY}.`,
   checksum: "The executable arrived with the wrong checksum.",
 };

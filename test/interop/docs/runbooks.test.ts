@@ -72,16 +72,17 @@ const CREATE_CLIENT = [
 const SPLIT_AT = "## Two agents have the same name";
 const fileOf = (page: string): string => `${page.split("_")[0]}.md`;
 
-/** Replaces a push that only reloads the servers. */
-const withoutPush = (markdown: string): string =>
-  markdown.replaceAll(
-    /^\$ rollcall secure push$/gm,
-    () =>
-      "$ for n in 1 2 3; do rollcall secure export server-$n | ssh 10.0.0.$n 'rollcall secure install && systemctl reload rollcall'; done",
-  );
+const RELOAD = "'rollcall secure install && systemctl reload rollcall'";
+const RELOAD_SERVERS = `for n in 1 2 3; do rollcall secure export server-$n | ssh 10.0.0.$n ${RELOAD}; done`;
+const RELOAD_ALL = `${RELOAD_SERVERS}; rollcall secure export nodes/client | ssh 10.0.0.11 ${RELOAD}`;
+
+/** Replaces a push that only reloads agents. */
+const withoutPush = (markdown: string, command = RELOAD_SERVERS): string =>
+  markdown.replaceAll(/^\$ rollcall secure push$/gm, () => `$ ${command}`);
 
 function read(page: string): string {
-  const text = withoutPush(readFileSync(new URL(fileOf(page), FOLDER), "utf8"));
+  const markdown = readFileSync(new URL(fileOf(page), FOLDER), "utf8");
+  const text = withoutPush(markdown, page === "gossip-key" ? RELOAD_ALL : RELOAD_SERVERS);
   if (!page.includes("_")) return text;
   const [before, after] = text.split(SPLIT_AT);
   if (after === undefined) throw new Error(`${fileOf(page)} has no heading "${SPLIT_AT}"`);

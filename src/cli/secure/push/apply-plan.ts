@@ -3,16 +3,15 @@
  * a push stores no progress of its own.
  */
 import { createUuid } from "../../../model/index.ts";
-import { Failure } from "../../base/command.ts";
-import { timeoutMsOf } from "../acl-connection.ts";
+import { Failure, type CommandContext } from "../../base/command.ts";
+import { readOperatorVariable, timeoutMsOf } from "../acl-connection.ts";
 import { recordInstalledKeys } from "../certificates/index.ts";
 import { createDatacenters } from "../create-cluster.ts";
 import { readDirectory, revokedKeysOf, updateRecord } from "../directory/index.ts";
 import { changeMachine, onMachine, reconnect } from "./change-machine.ts";
-import { formatParagraphs } from "./format-plan.ts";
+import { finishRemovals } from "./finish-removals.ts";
 import { isUpgrade, type DatacenterPlan, type PushPlan } from "./plan-push.ts";
 import { hasChanges, type Problem, type Push, type Target } from "./read-machines.ts";
-import { forgetDestination, prune, pruneFromWan, retire } from "./removed-machines.ts";
 import { rollServers } from "./roll-servers.ts";
 import { saveBackup } from "./save-backup.ts";
 import { Unreachable, type SshSession } from "./ssh-session.ts";
@@ -54,12 +53,16 @@ export async function applyPlan(push: Push, plan: PushPlan): Promise<readonly Pr
 
   for (const datacenter of datacenters) {
     const { group, servers } = datacenter;
-    await finishRemovals(push, datacenter);
+    problems.push(...(await finishRemovals(push, datacenter)));
     const nodes = servers.map(({ machine }) => machine.node);
     const lack = await group.waitUntilCaughtUp(nodes, { needsVote: true });
     if (lack !== undefined) problems.push({ name: group.datacenter, text: `${lack}.` });
   }
-  const unproven = reached(clients).filter(({ isConnected }) => !isConnected);
+  // A change of the servers can cut off a client that has none of its own.
+  const hasChangedServers = datacenters.some(({ servers }) => servers.some(hasChanges));
+  const unproven = reached(clients).filter(
+    (client) => !client.isConnected || (hasChangedServers && !hasChanges(client)),
+  );
   return [...problems, ...(await findCutOff(push, unproven, timeoutMsOf(push.context)))];
 }
 
@@ -176,8 +179,9 @@ async function createClustersAndTokens(
   const restored = plans.find(({ backup }) => backup !== undefined);
   const restore = restored && { datacenter: restored.group.datacenter, backup: restored.backup };
   const directory = await readDirectory(context.platform.disk, root);
+  const own = await withoutShellSettings(context, root);
   try {
-    await createDatacenters(context, { ...directory, datacenters }, { restore });
+    await createDatacenters(own, { ...directory, datacenters }, { restore });
     return [];
   } catch (error) {
     if (!(error instanceof Failure) || plans.some(({ isNew }) => isNew)) throw error;
@@ -186,23 +190,15 @@ async function createClustersAndTokens(
   }
 }
 
-/** A removed machine is usually dead, so it is tried once, and isn't a failure of the push. */
-async function finishRemovals(push: Push, { group, removals }: DatacenterPlan): Promise<void> {
-  const { context, directory } = push;
-  await mapConcurrently(removals, async ({ former, remains }) => {
-    const { name, node, datacenter } = former;
-    if (remains.kind === "unreachable") {
-      const text = `${remains.reason}\nIts key is revoked, but its other secrets remain. If the machine still exists, disable its agent and delete ${directory.configDir}.`;
-      context.stderr(`Warning for ${formatParagraphs([{ name: `${name} (removed)`, text }])}`);
-    } else if (remains.kind !== "gone") {
-      await onMachine(name, () => retire(push, former, true));
-      context.stdout(`Stopped ${name}, and deleted its configuration.\n`);
-    }
-    const isReused = directory.machines.some(
-      (machine) => machine.node === node && machine.datacenter === datacenter,
-    );
-    if (datacenter !== group.datacenter) await pruneFromWan(group, former);
-    else if (!isReused) await prune(group, node);
-    await forgetDestination(push, former);
-  });
+/**
+ * Hides the variables that name an agent, which may belong to another cluster than the machines.
+ * The shell's token stands in if the directory has none.
+ */
+async function withoutShellSettings(context: CommandContext, root: string) {
+  const { platform } = context;
+  const hasToken = (await readOperatorVariable(platform.disk, root, "CONSUL_HTTP_TOKEN")) !== "";
+  const isHidden = (name: string): boolean =>
+    name.startsWith("CONSUL_") && (hasToken || name !== "CONSUL_HTTP_TOKEN");
+  const env = (name: string) => (isHidden(name) ? undefined : platform.host.env(name));
+  return { ...context, platform: { ...platform, host: { ...platform.host, env } } };
 }

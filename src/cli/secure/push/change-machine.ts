@@ -16,6 +16,8 @@ export interface Change {
   readonly pushId: string;
   /** Whether the cluster could still take the machine's previous executable. */
   readonly mayRestoreExecutable: boolean;
+  /** Runs after the installation, and throws if the agent must not be touched. */
+  readonly guard?: () => Promise<void>;
   /** Waits until the agent works again, and returns what is wrong if it doesn't. */
   readonly verify?: () => Promise<string | undefined>;
 }
@@ -54,6 +56,7 @@ export async function changeMachine(
     const bytes = plan.changesExecutable ? delivery.package : undefined;
     const sent = bytes === undefined ? {} : { packageSha256: await session.sendPackage(bytes) };
     await session.call("install", { ...desired, ...sent, pushId: change.pushId });
+    await change.guard?.();
     await activate(session, target, change);
   });
   context.stdout(`${DONE[plan.action]} ${machine.name}.\n`);

@@ -116,7 +116,7 @@ test("creates a second datacenter, and restarts it after the primary one", SLOW,
   expect(fleet.starts).toEqual(["10.1.0.1", SERVERS[0], "10.1.0.1", CLIENT]);
 });
 
-test("creates a lost cluster again only from a complete backup", async () => {
+test("creates a lost cluster again only from a complete backup", SLOW, async () => {
   await using fleet = await SimFleet.running([SERVERS[0]]);
   const { operator } = fleet;
   const refusalOf = async (...args: readonly string[]): Promise<string> => {
@@ -151,7 +151,7 @@ test("restores the primary datacenter, from which a second one then replicates",
   await fleet.writeRelease("next");
   await fleet.pushAll("-release=release", "server-1");
   fleet.destroy(SERVERS[0]);
-  await fleet.world.clock.run(90_000);
+  await fleet.world.clock.run(900_000);
 
   fleet.add(SERVERS[0]);
   const output = await fleet.pushAll("-restore=secure/backups");

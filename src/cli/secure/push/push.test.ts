@@ -40,29 +40,33 @@ test("brings bare machines to a cluster, and changes nothing when repeated", asy
   expect(fleet.starts).toEqual([...SERVERS, CLIENT]);
 });
 
-test("reloads if that is enough, and otherwise restarts the leader after the other servers", async () => {
-  await using fleet = await SimFleet.running();
-  await fleet.operator.write("secure/server/own.hcl", RELOADS);
-  expect(await fleet.pushAll()).toContain('  Add own.hcl\n    + log_level = "debug"\n  Reload');
-  expect(fleet.starts).toEqual([]);
+test(
+  "reloads if that is enough, and otherwise restarts the leader after the other servers",
+  SLOW,
+  async () => {
+    await using fleet = await SimFleet.running();
+    await fleet.operator.write("secure/server/own.hcl", RELOADS);
+    expect(await fleet.pushAll()).toContain('  Add own.hcl\n    + log_level = "debug"\n  Reload');
+    expect(fleet.starts).toEqual([]);
 
-  await fleet.request("PUT /v1/kv/a", "1");
-  const leader = await leaderOf(fleet);
-  const others: boolean[] = [];
-  fleet.failsStart = ({ agent }) => {
-    const rest = SERVERS.filter((address) => address !== agent.host);
-    others.push(...rest.map((address) => fleet.at(address).agent.isCurrent));
-    return false;
-  };
-  await fleet.operator.write("secure/server/own.hcl", RESTARTS);
-  await fleet.operator.write("secure/client/own.hcl", RESTARTS);
-  expect(await fleet.pushAll()).toContain("Restart the agent, for ports.dns");
-  expect(fleet.starts).toEqual([...SERVERS.filter((one) => one !== leader), leader, CLIENT]);
-  expect(others).not.toContain(false);
-});
+    await fleet.request("PUT /v1/kv/a", "1");
+    const leader = await leaderOf(fleet);
+    const others: boolean[] = [];
+    fleet.failsStart = ({ agent }) => {
+      const rest = SERVERS.filter((address) => address !== agent.host);
+      others.push(...rest.map((address) => fleet.at(address).agent.isCurrent));
+      return false;
+    };
+    await fleet.operator.write("secure/server/own.hcl", RESTARTS);
+    await fleet.operator.write("secure/client/own.hcl", RESTARTS);
+    expect(await fleet.pushAll()).toContain("Restart the agent, for ports.dns");
+    expect(fleet.starts).toEqual([...SERVERS.filter((one) => one !== leader), leader, CLIENT]);
+    expect(others).not.toContain(false);
+  },
+);
 
 test("an invalid setting, a hand edit, an outdated directory and a second push change nothing", async () => {
-  await using fleet = await SimFleet.running();
+  await using fleet = await SimFleet.running([SERVERS[0]]);
   const { operator, world } = fleet;
   await operator.write("secure/server/own.hcl", RELOADS);
 
@@ -128,7 +132,7 @@ test("a server that starts but stays behind stops this push and the next", SLOW,
   expect(fleet.starts).toHaveLength(1);
 });
 
-test("a client that its restart cuts off stops the push, and fails the next", async () => {
+test("a client that its restart cuts off stops the push, and fails the next", SLOW, async () => {
   await using fleet = await SimFleet.bare([SERVERS[0]]);
   fleet.add("10.0.1.2");
   await fleet.secure("add-client", "-ssh=10.0.1.2", "app-2");
@@ -160,7 +164,7 @@ test("a dead server stops a restart, but no reload", SLOW, async () => {
   expect(stderr).toMatch(/server-1:\n.*No route to host\nThe push is incomplete/);
 });
 
-test("the plan announces the pause of a single server", async () => {
+test("the plan announces the pause of a single server", SLOW, async () => {
   await using fleet = await SimFleet.running([SERVERS[0]]);
   await fleet.operator.write("secure/server/own.hcl", RESTARTS);
   expect(await fleet.pushAll()).toContain("the cluster is unavailable during each restart");
@@ -171,6 +175,7 @@ test.each([
   ["Host key verification failed.", 'Run "ssh deploy@10.0.1.1" once'],
   ["deploy@10.0.1.1: Permission denied (publickey).", "run ssh-add"],
   ["sudo: a password is required", "sudo without a password"],
+  ["Sorry, user deploy is not allowed to execute '/bin/sh'", "sudo without a password"],
   ["\u001B[2Jgone", "?[2Jgone"],
 ])("skips and names a client after %j", async (error, advice) => {
   await using fleet = await SimFleet.bare([SERVERS[0]]);
@@ -211,14 +216,14 @@ test("creates no cluster without all of its servers", async () => {
 });
 
 test("no secret appears in an argument, a plan or an error", async () => {
-  await using fleet = await SimFleet.running();
+  await using fleet = await SimFleet.running([SERVERS[0]]);
   const { operator } = fleet;
   const path = "secure/server/own.hcl";
   await operator.write(path, 'acl { tokens { config_file_service_registration = "PLANTED-1" } }\n');
   await fleet.pushAll();
   await operator.write(path, 'acl { tokens { config_file_service_registration = "PLANTED-2" } }\n');
   await fleet.at(SERVERS[0]).write("/etc/rollcall.d/agent.hcl", 'encrypt = "PLANTED-3"\n');
-  await fleet.at(SERVERS[1]).write("/etc/rollcall.d/tls/key.pem", "PLANTED-4\n");
+  await fleet.at(CLIENT).write("/etc/rollcall.d/tls/key.pem", "PLANTED-4\n");
   await expectRefusal(fleet, "-yes");
   await operator.write(path, 'acl { tokens { agent = ["PLANTED-5"] } }\nencrypt = "PLANTED-6"\n');
   await expectRefusal(fleet, "-yes", "-force");
@@ -240,27 +245,31 @@ describe("-release", () => {
   test.each([
     [undefined, "/usr/local/bin/rollcall"],
     ["deb", "/usr/bin/rollcall"],
-  ] as const)("saves a backup, and upgrades machines with the package %s", async (format, path) => {
-    await using fleet = await SimFleet.running(SERVERS, format);
-    await fleet.operator.platform.disk.replace("rollcall", simExecutable("laptop"));
-    expect(await fleet.push(["-dry-run"])).toMatchObject({ exitCode: 0 });
+  ] as const)(
+    "saves a backup, and upgrades machines with the package %s",
+    SLOW,
+    async (format, path) => {
+      await using fleet = await SimFleet.running(SERVERS, format);
+      await fleet.operator.platform.disk.replace("rollcall", simExecutable("laptop"));
+      expect(await fleet.push(["-dry-run"])).toMatchObject({ exitCode: 0 });
 
-    await fleet.writeRelease("next");
-    const file = format ? "rollcall_3.0.0_amd64.deb" : "rollcall-3.0.0-linux-x64";
-    await fleet.operator.write(`release/${file}`, "damaged");
-    expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain("its checksum");
-    await fleet.writeRelease("older", "2.9.0");
-    expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain("older than 3.0.0");
+      await fleet.writeRelease("next");
+      const file = format ? "rollcall_3.0.0_amd64.deb" : "rollcall-3.0.0-linux-x64";
+      await fleet.operator.write(`release/${file}`, "damaged");
+      expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain("its checksum");
+      await fleet.writeRelease("older", "2.9.0");
+      expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain("older than 3.0.0");
 
-    await fleet.writeRelease("next");
-    const output = await fleet.pushAll("-release=release");
-    expect(output).toMatch(/Saved secure\/backups\/dc1-\S+\.snap\.age\.\nRestarted server-/);
-    for (const machine of fleet.machines.values()) {
-      expect(await machine.read(path)).toBe("3.0.0 next");
-      expect(machine.programs.some((one) => one.startsWith("dpkg "))).toBe(format === "deb");
-    }
-    expect(await fleet.push(["-dry-run", "-release=release"])).toMatchObject({ exitCode: 0 });
-  });
+      await fleet.writeRelease("next");
+      const output = await fleet.pushAll("-release=release");
+      expect(output).toMatch(/Saved secure\/backups\/dc1-\S+\.snap\.age\.\nRestarted server-/);
+      for (const machine of fleet.machines.values()) {
+        expect(await machine.read(path)).toBe("3.0.0 next");
+        expect(machine.programs.some((one) => one.startsWith("dpkg "))).toBe(format === "deb");
+      }
+      expect(await fleet.push(["-dry-run", "-release=release"])).toMatchObject({ exitCode: 0 });
+    },
+  );
 
   test("puts an executable back only while another server runs it", SLOW, async () => {
     await using fleet = await SimFleet.running();

@@ -28,7 +28,7 @@ import {
   readRestore,
   type PushPlan,
 } from "./plan-push.ts";
-import { selectMachines, type Problem } from "./read-machines.ts";
+import { selectMachines, type Problem, type Push } from "./read-machines.ts";
 import { ServerGroup } from "./server-group.ts";
 import { SshSessions } from "./ssh-sessions.ts";
 import { waitFor } from "./wait-for.ts";
@@ -69,7 +69,7 @@ Usage: rollcall secure push [options] [NAME...]
     flag(
       "bool",
       "force",
-      "Overwrite edits on the machines, and changes pushed from another copy of the directory.",
+      "Overwrite edits on the machines, and changes pushed from another copy of the directory. Also upgrade stopped servers without a backup, and give up on the removed machines that you name.",
     ),
     keyFileFlag,
     flag("text", "release", "Upgrade to the release in this directory, after saving a backup.", {
@@ -141,7 +141,7 @@ async function runPush(
     await sessions[Symbol.asyncDispose]();
     return await runPush(context, root, { isFollowUp: true });
   }
-  return await finish(context, plan, problems);
+  return await finish(push, plan, problems);
 }
 
 const asSkipped = ({ name, text }: Problem): Problem => ({ name, text: `Skipped. ${text}` });
@@ -165,7 +165,7 @@ async function confirm({ flags, stdout, readLine }: CommandContext): Promise<voi
 
 /** Prints the topics of `rollcall status`, which don't affect the exit code, and the verdict. */
 async function finish(
-  context: CommandContext,
+  { context, directory }: Push,
   { datacenters, targets }: PushPlan,
   problems: readonly Problem[],
 ): Promise<number> {
@@ -196,6 +196,7 @@ async function finish(
     throw new Failure(`\n${formatParagraphs(problems)}The push is incomplete.`);
   }
   const count = targets.length === 1 ? "1 machine is" : `${targets.length} machines are`;
-  stdout(`\n${count} up to date.\n`);
+  const otherCount = directory.machines.length - targets.length;
+  stdout(`\n${count} up to date${otherCount > 0 ? `, and ${otherCount} not selected` : ""}.\n`);
   return 0;
 }

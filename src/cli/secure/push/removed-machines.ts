@@ -2,7 +2,7 @@
 import { messageOf, RollcallError } from "../../../errors/index.ts";
 import { deadlineSignal } from "../../../platform/index.ts";
 import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
-import { updateRecord, type ClusterDirectory, type RemovedName } from "../directory/index.ts";
+import type { ClusterDirectory, RemovedName } from "../directory/index.ts";
 import { Executables } from "./executables.ts";
 import { formatParagraphs } from "./format-plan.ts";
 import { isLocked, type Push } from "./read-machines.ts";
@@ -44,12 +44,23 @@ async function connect(push: Push, { ssh }: Former): Promise<SshSession | undefi
   return session;
 }
 
-/** Stops the agent and disables its unit, if the machine still has one of the name's keys. */
-export async function retire(push: Push, former: Former, deletesFiles: boolean): Promise<void> {
+/**
+ * Stops the agent and disables its unit, if the machine still has one of the name's keys.
+ *
+ * @returns why that has failed. A removed machine must not be able to hold up its own revocation.
+ */
+export async function retire(push: Push, former: Former, deletesFiles: boolean) {
   const { configDir } = push.directory;
-  const session = await connect(push, former);
-  await session?.call("retire", { configDir, keyIds: former.keys, deletesFiles });
-  await push.sessions.release(former.ssh);
+  try {
+    const session = await connect(push, former);
+    await session?.call("retire", { configDir, keyIds: former.keys, deletesFiles });
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    return error.message;
+  } finally {
+    await push.sessions.release(former.ssh);
+  }
 }
 
 /** Deletes a stopped agent from the member list, which also takes a server out of Raft. */
@@ -73,15 +84,6 @@ export async function pruneFromWan(group: ServerGroup, former: RemovedName): Pro
   if (!(await prefixErrors(errorPrefix, listing))?.some(({ Name }) => Name === path)) return;
   const query = { prune: true, wan: true };
   await prefixErrors(errorPrefix, api.call("PUT /v1/agent/force-leave/:node", { path, query }));
-}
-
-/** Records that later pushes needn't connect to a removed machine, whose address may be reused. */
-export function forgetDestination({ context, directory }: Push, done: RemovedName): Promise<void> {
-  const isDone = ({ name, keys }: RemovedName): boolean =>
-    name === done.name && keys.join() === done.keys.join();
-  return updateRecord(context.platform, directory.root, ({ removed }) => ({
-    removed: removed.map((one) => (isDone(one) ? { ...one, ssh: "" } : one)),
-  }));
 }
 
 /**
@@ -116,14 +118,11 @@ export async function retireServer(
   }
   if (kind === "leave") await leave(context, group, node);
 
-  try {
-    if (unreachable.has(ssh)) throw new Failure(unreachable.get(ssh) ?? "");
-    if (ssh !== "") await retire(push, server, false);
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-    const text = `${error.message}\nIf the machine still exists, disable its agent.`;
-    context.stderr(`Warning for ${formatParagraphs([{ name: node, text }])}`);
-  }
+  const reason =
+    ssh === "" ? undefined : (unreachable.get(ssh) ?? (await retire(push, server, false)));
+  if (reason === undefined) return;
+  const text = `${reason}\nIf the machine still exists, disable its agent.`;
+  context.stderr(`Warning for ${formatParagraphs([{ name: node, text }])}`);
 }
 
 async function leave(context: CommandContext, group: ServerGroup, node: string): Promise<void> {

@@ -40,6 +40,8 @@ export async function rollServers(push: Push, plan: DatacenterPlan, pushId: stri
       mayRestoreExecutable:
         [...pending].some((other) => other.state.isRunning && changesVersion(other)) ||
         unselected.some(({ installed }) => installed?.sha256 === target.facts.installed?.sha256),
+      // An installation can take minutes, during which another server can fail.
+      ...(target.plan.action === "restart" && { guard: () => guard(node, "restart") }),
       ...(mustWork && { verify: () => group.waitUntilCaughtUp([node], { needsVote: false }) }),
     });
     running.add(node);
@@ -51,8 +53,8 @@ export async function rollServers(push: Push, plan: DatacenterPlan, pushId: stri
     if (former.role !== "server" || former.datacenter !== group.datacenter) continue;
     const isRunning = removals.find((one) => one.former === former)?.remains.kind === "running";
     if (isRunning || members.get(former.node) === true) await guard(former.node, "stop");
-    if (!isRunning) continue;
-    await onMachine(former.name, () => retire(push, former, false));
+    // The end of the push tries again, and reports a failure.
+    if (!isRunning || (await retire(push, former, false)) !== undefined) continue;
     if ((await group.observe()).voterCount > 0) await prune(group, former.node);
   }
   for (const target of pendingWith("start")) await change(target);

@@ -26,7 +26,10 @@ export async function saveBackup({ context, directory }: Push, group: ServerGrou
   const { leader, answering, hasLeader } = await group.observe();
   const source = leader || answering[0];
   if (source === undefined) {
-    throw new Failure(`An upgrade starts with a backup, but no server of ${datacenter} answers.`);
+    if (context.flags.bool("force")) return;
+    throw new Failure(
+      `An upgrade starts with a backup, but no server of ${datacenter} answers. To upgrade stopped servers without one, copy their data directories and pass -force.`,
+    );
   }
   const folder = `${directory.root}/backups`;
   const unfinished = `${folder}/.unfinished`;

@@ -1,7 +1,7 @@
 /** Watches the servers of one datacenter through their HTTPS ports. */
 import type { ApiResponse } from "../../../api/index.ts";
-import { RollcallError } from "../../../errors/index.ts";
-import { deadlineSignal } from "../../../platform/index.ts";
+import { messageOf, RollcallError } from "../../../errors/index.ts";
+import { deadlineSignal, waitAtMost } from "../../../platform/index.ts";
 import { ApiClient, type AgentSelf } from "../../api/api-client.ts";
 import { parseApiAddress } from "../../api/api-config.ts";
 import { Failure, type CommandContext } from "../../base/command.ts";
@@ -25,15 +25,22 @@ import {
 import { waitFor } from "./wait-for.ts";
 
 const REQUEST_TIMEOUT_MS = 5000;
+/** The wait for a server that has missed that timeout. A later answer ends this state. */
+const SILENT_WAIT_MS = 500;
 /** After this time, a missing leader is more than an election. */
 const LEADERLESS_MS = 20_000;
 const ALIVE = 1;
+const SILENT = "no answer in time";
+
+type AgentPath = "self" | "members" | "cluster";
 
 export class ServerGroup implements Disposable {
   readonly datacenter: string;
   readonly servers: readonly Machine[];
   readonly #context: CommandContext;
   readonly #clients: ReadonlyMap<string, ApiClient>;
+  /** Why the last request has failed, by node name. */
+  readonly #errors = new Map<string, string>();
 
   private constructor(
     context: CommandContext,
@@ -54,14 +61,15 @@ export class ServerGroup implements Disposable {
     datacenter: string,
   ): Promise<ServerGroup> {
     const { platform } = context;
-    const read = (name: string) =>
-      readOptionalFile(platform.disk, `${directory.root}/operator/${name}`);
+    const read = (file: string) =>
+      readOptionalFile(platform.disk, `${directory.root}/operator/${file}`);
     const certificates = {
       ca: await read("ca.pem"),
       cert: await read("certificate.pem"),
       key: await read("key.pem"),
     };
-    const token = variableOf(await read("environment.sh"), "CONSUL_HTTP_TOKEN");
+    const name = "CONSUL_HTTP_TOKEN";
+    const token = variableOf(await read("environment.sh"), name) || (platform.host.env(name) ?? "");
     const headers = { "X-Consul-Token": token };
     return new ServerGroup(context, datacenter, serversOf(directory, datacenter), ({ address }) => {
       const tls = { context: certificates };
@@ -98,7 +106,9 @@ export class ServerGroup implements Disposable {
     let leaderSeenAt = clock.now();
     return this.#waitForView(timeoutMs, (view) => {
       // A cluster that is known to have no leader has nothing to lose, and may need the restart.
-      const isLeaderless = !view.hasLeader && view.answering.length === this.servers.length;
+      const { hasLeader, answering } = view;
+      const isLeaderless =
+        !hasLeader && answering.includes(stop.node) && answering.length > this.servers.length / 2;
       if (!isLeaderless) leaderSeenAt = clock.now();
       const isDown = isLeaderless && clock.now() - leaderSeenAt >= LEADERLESS_MS;
       return isDown && stop.kind === "restart" ? undefined : validateStop(view, stop);
@@ -152,7 +162,9 @@ export class ServerGroup implements Disposable {
       const reports = await this.#readReports();
       const { hasLeader } = viewOf(reports, 0);
       wantedIndex = hasLeader ? (wantedIndex ?? commitIndexOf(reports)) : undefined;
-      return validate(viewOf(reports, wantedIndex ?? 0));
+      const problem = validate(viewOf(reports, wantedIndex ?? 0));
+      const errors = [...this.#errors].map(([node, error]) => `${node}: ${error}`);
+      return problem && (errors.length > 0 ? `${problem} (${errors.join("; ")})` : problem);
     });
   }
 
@@ -166,14 +178,20 @@ export class ServerGroup implements Disposable {
     return reports;
   }
 
+  /** Returns a server's answer, or undefined without one. */
+  async #ask<Path extends AgentPath>(server: Machine, path: Path) {
+    const wasSilent = this.#errors.get(server.node) === SILENT;
+    const asking = this.#request(server, path);
+    if (!wasSilent) return await asking;
+    const waiting = waitAtMost(this.#context.platform.clock, SILENT_WAIT_MS, asking);
+    return await Promise.race([asking, waiting.then(() => undefined)]);
+  }
+
   /**
-   * Returns a server's answer, or undefined without one. The recovery token works without a leader.
-   * The management token stands in while the server has another recovery token than the directory.
+   * The recovery token works without a leader. The management token stands in while the server has
+   * another recovery token than the directory.
    */
-  async #ask<Path extends "self" | "members" | "cluster">(
-    { node, recoveryToken }: Machine,
-    path: Path,
-  ) {
+  async #request<Path extends AgentPath>({ node, recoveryToken }: Machine, path: Path) {
     using deadline = deadlineSignal(this.#context.platform.clock, REQUEST_TIMEOUT_MS);
     const endpoint = `GET /v1/agent/${path}` as "GET /v1/agent/self";
     const send = (token: string | undefined) =>
@@ -181,10 +199,12 @@ export class ServerGroup implements Disposable {
     try {
       const first = await send(recoveryToken || undefined);
       const response = first.status === 403 ? await send(undefined) : first;
+      this.#errors.delete(node);
       return response.value() as ReturnType<ApiResponse<`GET /v1/agent/${Path}`>["value"]>;
     } catch (error) {
-      if (error instanceof RollcallError || deadline.signal.aborted) return undefined;
-      throw error;
+      if (!(error instanceof RollcallError) && !deadline.signal.aborted) throw error;
+      this.#errors.set(node, deadline.signal.aborted ? SILENT : messageOf(error));
+      return undefined;
     }
   }
 }

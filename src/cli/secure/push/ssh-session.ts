@@ -26,7 +26,9 @@ const UNATTENDED = [
   "-oServerAliveInterval=10",
   "-oServerAliveCountMax=3",
 ];
-const OUTPUT_MAX_BYTES = 2048;
+const OUTPUT_MAX_BYTES = 4096;
+/** When `sudo` refuses, it quotes the whole remote command. */
+const LINE_MAX_LENGTH = 200;
 /** The limit for all replies of a machine, so that endless output can't exhaust the memory. */
 const RECEIVED_MAX_BYTES = 16 * 1024 * 1024;
 const CLOSE_TIMEOUT_MS = 5000;
@@ -40,7 +42,10 @@ const ADVICE: readonly (readonly [RegExp, (destination: string) => string])[] = 
   [/IDENTIFICATION HAS CHANGED/, () => "If you replaced the machine, update known_hosts."],
   [/Host key verification failed/, (to) => `Run "ssh ${to}" once to check its host key.`],
   [/Permission denied \(/, () => "The login needs a key. If yours has a passphrase, run ssh-add."],
-  [/\bsudo\b/, () => "Log in as root, or as a user who can run sudo without a password."],
+  [
+    /\bsudo\b|is not allowed to execute/,
+    () => "Log in as root, or as a user who can run sudo without a password.",
+  ],
 ];
 
 /** The connection has failed or ended. A request that was under way may have taken effect. */
@@ -98,7 +103,7 @@ export class SshSession implements AsyncDisposable {
       return lines
         .slice(result.outputTotalBytes > OUTPUT_MAX_BYTES ? 1 : 0)
         .filter((line) => line.trim() !== "" && !line.includes(MARKER))
-        .map(printable)
+        .map((line) => printable(line.slice(0, LINE_MAX_LENGTH)))
         .join("\n");
     });
   }
@@ -110,7 +115,8 @@ export class SshSession implements AsyncDisposable {
 
   /** Starts the program that answers `call`, unless it runs. See `MachineConnection.serve`. */
   serve(executable?: Uint8Array): Promise<void> {
-    return (this.#serving ??= this.#within(CHANGE_TIMEOUT_MS, this.#connection.serve(executable)));
+    const timeoutMs = executable === undefined ? READ_TIMEOUT_MS : CHANGE_TIMEOUT_MS;
+    return (this.#serving ??= this.#within(timeoutMs, this.#connection.serve(executable)));
   }
 
   /** @throws {Failure} with the machine's message, or `Unreachable` */

@@ -12,6 +12,7 @@ import { initCluster, type CommandResult, type OperatorMachine } from "../testki
 
 export const SERVERS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"] as const;
 export const CLIENT = "10.0.1.1";
+export const OPERATOR = "10.9.9.9";
 
 const CHANGING_REQUEST = /^\{"name":"(install|activate|rollBack|retire|receivePackage)"/;
 
@@ -173,7 +174,7 @@ export class SimFleet implements AsyncDisposable {
   /** @param onChange is called after each change of a file, a machine or the cluster */
   #platformOf(life: ProcessLifetime, onChange: () => void): Platform {
     const machine = this.operator.platform;
-    const own = processPlatform({ life, machine, host: "10.9.9.9", longJobRate: 0 });
+    const own = processPlatform({ life, machine, host: OPERATOR, longJobRate: 0 });
     const { disk, network } = own;
     const counted =
       <Args extends unknown[], T>(act: (...args: Args) => Promise<T>) =>

@@ -235,7 +235,7 @@ describe("other ways to install", () => {
       const steps = await shell(`rollcall secure init ${PLAIN}`);
       const [install = ""] = /rollcall secure export .*/.exec(steps) ?? [];
       await shell(install.replace(`ssh ${PLAIN} `, ""));
-      await shell("systemctl enable --now rollcall");
+      await shell("systemctl enable --now rollcall; rollcall secure create-tokens");
       await waitFor(". secure/operator/environment.sh; consul kv put a kept", "Success");
       await shell("systemctl restart rollcall");
       await waitFor(". secure/operator/environment.sh; consul kv get a", "kept");

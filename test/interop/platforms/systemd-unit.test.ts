@@ -119,7 +119,7 @@ describe("the unit of the deb", () => {
   test("probes external nodes with ping", { tags: ["iptables"] }, async () => {
     await restartWith("", ALLOW_PING);
     const { box } = machines;
-    await box.output(`for address in ${EXTERNAL} ${FIREWALLED}; do ip address add $address/24 dev machines; done
+    await box.output(`for address in ${EXTERNAL} ${FIREWALLED}; do ip address add $address/32 dev machines; done
       iptables -A INPUT -d ${FIREWALLED} -p tcp -j DROP`);
     const healthOf = (node: string): string => `curl -s localhost:8500/v1/health/node/${node}`;
     for (const [Node, Address] of Object.entries({ open: EXTERNAL, firewalled: FIREWALLED })) {

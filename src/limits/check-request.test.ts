@@ -27,6 +27,7 @@ test.each([
     "the longest key in a request of the KV replication",
     { Requests: [{ Resource: "key", Segment: LONGEST }] },
   ],
+  ["the usage that a stopping server hands over", { Name: "run", Table: LONG }],
   ["bytes", { Payload: Buffer.from(LONG) }],
 ])("accepts %s", (_, args) => {
   expect(() => checkRequest(args, 10_000, "write")).not.toThrow();

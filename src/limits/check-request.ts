@@ -93,7 +93,7 @@ const fieldSet = (...lines: readonly string[]): ReadonlySet<string> =>
  * checked where they are written, because HTTP has them in its URL.
  */
 const FREE_TEXTS = fieldSet(
-  "Description Notes Output Reason Meta NodeMeta ServiceMeta",
+  "Description Notes Output Reason Meta NodeMeta ServiceMeta Table",
   "Args ScriptArgs Body Header",
   "Config AI AccessLogs EnvoyExtensions EnvoyClusterJSON EnvoyListenerJSON JSONFormat TextFormat",
   "Key Prefix After Search Value Filter Selector Rules Rule",

@@ -31,6 +31,7 @@ const PACKAGES = ["Dockerfile", "bin/", "packaging/", "scripts/build/", "scripts
 const PLATFORMS: Readonly<Record<string, readonly string[]>> = {
   docker: [...PACKAGES, ...sources("agent platform")],
   systemd: [...PACKAGES, ...sources("cli/secure platform")],
+  "cluster-life": ["docs/", "packaging/", ...sources("cli/secure server/consensus tls")],
   outages: APPS,
   kubernetes: [...PACKAGES, ...sources("agent/auto-join server/login server/voters")],
   "game-day/changes": ["examples/", "ui/", ...APPS],

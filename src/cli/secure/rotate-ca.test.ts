@@ -1,6 +1,8 @@
 /** `rollcall secure rotate-ca`, on simulated machines. */
 import { expect, test } from "vitest";
+import { forgeCertificate } from "../../mesh/ca/testkit.ts";
 import { COMMANDS } from "../registry.ts";
+import { readIntermediate } from "./certificates/index.ts";
 import { parseCertificates } from "./directory/index.ts";
 import { copyKey, findAccepting } from "./keys.testkit.ts";
 import { CLIENT, SERVERS, SimFleet } from "./push/testkit.ts";
@@ -34,6 +36,13 @@ test(
     await fleet.secure("add-user", "alice");
     await copyKey(fleet, "secure/users/alice", "old");
     const before = await fleet.operator.readAll();
+    // No command knows a key that someone has made with a copy of the intermediate CA.
+    const stolen = await readIntermediate(fleet.operator.platform.disk, "secure");
+    const forged = forgeCertificate(stolen, { dnsNames: ["cli.dc1.consul"] });
+    await copyKey(fleet, "old", "forged");
+    await fleet.operator.write("forged/certificate.pem", forged.certificate);
+    await fleet.operator.write("forged/key.pem", forged.privateKey);
+    expect(await findAccepting(fleet, "forged", servers)).toEqual(servers);
     fleet.starts.length = 0;
 
     for (const step of STEPS) {
@@ -49,6 +58,7 @@ test(
     }
     expect(fleet.starts).toEqual([]);
     expect(await findAccepting(fleet, "old", servers)).toEqual([]);
+    expect(await findAccepting(fleet, "forged", servers)).toEqual([]);
     for (const step of STEPS) {
       expect(await findAccepting(fleet, `secure/users/during-${step}`, servers)).toEqual(servers);
     }
@@ -101,6 +111,17 @@ test("each step finishes when it is repeated after an interruption, without the 
     expect(isInterrupted || number > 5).toBe(true);
     expectOneAuthority(await readAll());
   }
+});
+
+test("replaces a CA that has expired, although no push can confirm the first step", async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  fleet.world.clock.jumpWall(3651 * 86_400_000);
+  expect((await fleet.operator.secure("rotate-ca", "start")).stdout).not.toContain("secure push");
+  for (const step of ["switch", "finish"]) {
+    await fleet.secure("rotate-ca", step);
+    await fleet.pushAll();
+  }
+  expectOneAuthority(await fleet.operator.readAll());
 });
 
 test("never overwrites the CA of another cluster", async () => {

@@ -4,8 +4,8 @@
  * Each step can be repeated, and none needs the old CA's key.
  */
 import type { X509Certificate } from "node:crypto";
-import type { Disk } from "../../platform/index.ts";
-import { publicKeyId } from "../../tls/index.ts";
+import type { Disk, Platform } from "../../platform/index.ts";
+import { parseValidity, publicKeyId } from "../../tls/index.ts";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { AUTO_CONFIG_DIRECTORY } from "./auto-config-files.ts";
@@ -97,12 +97,31 @@ async function trustNewAuthority(
   for (const [file, trusted] of await readTrusted(disk, directory)) {
     if (!haveCommonKey(trusted, added)) await writeTrusted(disk, file, [...trusted, ...added]);
   }
-  return `The new CA is in ${path}, and every ca.pem now trusts it too.
+  const done = `The new CA is in ${path}, and every ca.pem now trusts it too.`;
+  if (await haveOthersExpired(platform, directory, added)) {
+    return `${done}
+
+Next: the old CA has expired, so go straight to rollcall secure rotate-ca switch.
+`;
+  }
+  return `${done}
 
 Next:
   1. Install the files: ${installCommandOf(directory)}
   2. Issue the new certificates: rollcall secure rotate-ca switch
 `;
+}
+
+/** Returns whether all other CAs have expired. Then no machine can connect, and none is cut off. */
+async function haveOthersExpired(
+  { disk, clock }: Platform,
+  directory: ClusterDirectory,
+  added: readonly X509Certificate[],
+): Promise<boolean> {
+  const trusted = [...(await readTrusted(disk, directory)).values()].flat();
+  return trusted.every(
+    (one) => haveCommonKey([one], added) || parseValidity(one.validTo) <= clock.wallMs(),
+  );
 }
 
 async function switchCertificates(
@@ -119,15 +138,14 @@ async function switchCertificates(
     );
   }
   const authority = await readAuthority(context, directory, path);
-  const [newKey] = parseCertificates(authority.certificate).map(publicKeyId);
-  const automatic = directories.filter(({ name }) => name.endsWith(AUTO_CONFIG_DIRECTORY));
-  requireInstalled(
-    context,
-    directory,
-    "trust the new CA",
-    () => newKey,
-    automatic.map((one) => `the machines that join automatically (${one.path}/tls/ca.pem)`),
-  );
+  const added = parseCertificates(authority.certificate);
+  if (!(await haveOthersExpired(platform, directory, added))) {
+    const [newKey] = added.map(publicKeyId);
+    const automatic = directories
+      .filter(({ name }) => name.endsWith(AUTO_CONFIG_DIRECTORY))
+      .map((one) => `the machines that join automatically (${one.path}/tls/ca.pem)`);
+    requireInstalled(context, directory, "trust the new CA", () => newKey, automatic);
+  }
 
   const destination = flags.text("authority") || `${root}/authority`;
   await requireReplaceable(disk, directory, destination);

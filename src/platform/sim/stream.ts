@@ -42,6 +42,8 @@ class SimStream extends Duplex {
     this.#transmit = transmit;
     // An error without a listener is ignored, since "close" follows.
     this.on("error", () => {});
+    // With simulated TLS, one stream has the listeners of both the socket and its `TLSSocket`.
+    this.setMaxListeners(2 * this.getMaxListeners());
   }
 
   connectTo(peer: SimStream): void {

@@ -54,7 +54,10 @@ export function createCaContext(
   let loaded: Promise<CertificateAuthority> | undefined;
   const isSecondary = config.datacenter !== config.primaryDatacenter;
   const primary = isSecondary
-    ? primaryAuthority(setup, sourceDelegate({ store, delegate, apply: writes.applyOrThrow }, config.primaryDatacenter))
+    ? primaryAuthority(
+        setup,
+        sourceDelegate({ store, delegate, apply: writes.applyOrThrow }, config.primaryDatacenter),
+      )
     : undefined;
   const authority = (): Promise<CertificateAuthority> =>
     (loaded ??= onThreads(platform.clock, import("../ca/index.ts")).then(

@@ -220,8 +220,12 @@ async function start(setup: ServerSetup): Promise<Server> {
   const entrances = createEntrances({ ...setup, consensus, requestLimits }, parts.delegate);
   const { external: delegate, rpcPort: rpcDelegate } = entrances;
 
+  const creator =
+    consensus instanceof RaftConsensus
+      ? scope.use(new ClusterCreator(setup, { ...parts, consensus, gates: raft.gates }))
+      : undefined;
   const port = scope.use(
-    createRpcPort(setup, { ...parts, delegate, rpcDelegate, leaderLoop, requestLimits }),
+    createRpcPort(setup, { ...parts, delegate, rpcDelegate, leaderLoop, requestLimits, creator }),
   );
   // These stop before the port, so that pending calls get their errors.
   for (const part of [consensus, verifier, leaderLoop]) scope.use(part);
@@ -247,6 +251,7 @@ async function start(setup: ServerSetup): Promise<Server> {
     requestLimits,
     delegate: entrances.ownAgent,
     port,
+    creator,
     bootstrap,
     clockComparison,
     serviceHealth,
@@ -287,6 +292,7 @@ interface StartedParts {
   /** Handles the calls of this server's own agent. */
   readonly delegate: Delegate;
   readonly port: RpcPort;
+  readonly creator: ClusterCreator | undefined;
   /**
    * The component that bootstraps a new cluster. It is undefined unless this server is configured
    * to do so.
@@ -330,10 +336,7 @@ function toServer(setup: ServerSetup, parts: Parts, started: StartedParts): Serv
     delegate,
     consensus,
     snapshots: parts.snapshots,
-    clusterCreation:
-      consensus instanceof RaftConsensus
-        ? scope.use(new ClusterCreator(setup, { ...parts, consensus, gates: raft.gates }))
-        : undefined,
+    clusterCreation: started.creator,
     permissions: parts.tokens,
     serverToken: () => parts.store.view().systemMetadata(SYSTEM_METADATA.managementToken) ?? "",
     get gauges() {

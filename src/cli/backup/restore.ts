@@ -31,6 +31,8 @@ export async function restoreBackup(context: CommandContext): Promise<void> {
 
 export interface VerifiedBackup extends SelectedBackup {
   readonly index: number;
+  /** Whether the user has chosen it by its name. */
+  readonly isNamed: boolean;
   /** The keys that `-key` selects. None may be written before the checksums are verified. */
   readonly entries: readonly DirEntry[];
 }
@@ -72,7 +74,7 @@ export async function readBackup(
       `Nothing was restored: ${name} contains no keys, services or config entries, so it may be a new cluster's first backup. Pass -from to use other backups, or pass its name to restore it anyway.`,
     );
   }
-  return { ...backup, index, entries };
+  return { ...backup, index, isNamed, entries };
 }
 
 /** Returns whether a part of a backup has a key, service or config entry that new servers lack. */

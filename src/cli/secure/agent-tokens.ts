@@ -260,7 +260,15 @@ async function createMissingTokens(
       await record.add([[SecretID, "existed"]]);
     }
   }
-  await recordTimes(acl, record, createdAt);
+  // A note that was deleted may have been later than all tokens that are left. A new note with
+  // their time would make a revoked token look newer than a backup.
+  const isNoteLost = isOwn && newest === undefined;
+  const times = missing.map(({ token }) => record.factOf(token.SecretID));
+  const known = [
+    context.platform.clock.wallMs(),
+    ...times.filter((one) => typeof one === "number"),
+  ];
+  await recordTimes(acl, record, createdAt, isNoteLost ? Math.floor(Math.max(...known)) : 0);
   return missing;
 }
 
@@ -285,17 +293,20 @@ async function readCreationTimes(
 /**
  * Records the tokens that exist. The cluster's record comes first, because a token with a later
  * time than the cluster's would return after its revocation.
+ *
+ * @param minWallMs the earliest time for the cluster's record
  */
 async function recordTimes(
   acl: AclConnection,
   record: TokenRecord,
   createdAt: ReadonlyMap<string, number>,
+  minWallMs: number,
 ): Promise<void> {
   const firstTimes = [...createdAt].map(([secret, wallMs]) => {
     const fact = record.factOf(secret);
     return [secret, typeof fact === "number" ? fact : wallMs] as const;
   });
-  const newest = firstTimes.reduce((latest, [, wallMs]) => Math.max(latest, wallMs), 0);
+  const newest = firstTimes.reduce((latest, [, wallMs]) => Math.max(latest, wallMs), minWallMs);
   const isNoted = await acl.retry("recording the tokens", async () => {
     const policy = newest === 0 ? undefined : await acl.findPolicy(DNS_POLICY.Name);
     if (policy === undefined) return false;

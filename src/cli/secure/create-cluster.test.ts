@@ -6,6 +6,8 @@
 import { describe, expect, test } from "vitest";
 import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
 import { query, showMessage } from "../../dns/testkit.ts";
+import type { Policy } from "../acl/policy-kind.ts";
+import type { Token } from "../acl/token-kind.ts";
 import { BACKUP_NAME, initSecureWorld, type SecureWorld } from "./create-cluster.testkit.ts";
 import { updateRecord } from "./directory/index.ts";
 
@@ -151,6 +153,41 @@ describe("PUT /v1/agent/cluster", () => {
     expect(await put(both)).toBe("200 ");
     expect(await put(both)).toMatch(/^409 .*server-1 already has the data/);
   });
+
+  test("creates at most one cluster if two servers get the request at once", async () => {
+    await using site = await initSecureWorld(3);
+    const servers = (await bootAll(site, 3)).slice(0, 2);
+    await site.clock.run(2000);
+    using _ = site.world.links.everywhere({ latency: { kind: "uniform", minMs: 20, maxMs: 20 } });
+    const request = "PUT /v1/agent/cluster?server=server-1&server=server-2&server=server-3";
+    const requests = servers.map(async (server) =>
+      server.request(request, "", (await site.findMachine(server.name)).recoveryToken),
+    );
+    const responses = await site.clock.until(Promise.all(requests));
+    expect(responses.map(({ status }) => status)).toContain(409);
+    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
+  });
+
+  test("gives up an upload that stalls, so that the next request succeeds", async () => {
+    await using site = await initSecureWorld(1);
+    const [{ host }] = await bootAll(site, 1);
+    const { recoveryToken } = await site.findMachine("server-1");
+    const { signal } = new AbortController();
+    const connecting = site.platform.network.connect({ host, port: 8500 }, { signal });
+    const stream = await site.clock.until(connecting);
+    stream.write(
+      `PUT /v1/agent/cluster?server=server-1&backup=a HTTP/1.1\r\nHost: ${host}\r\n` +
+        `X-Consul-Token: ${recoveryToken}\r\nContent-Length: 9000000\r\n\r\n`,
+    );
+    // A gzip header with a long name. The HTTP server grants more time for each byte received.
+    stream.write(Buffer.from("1f8b0808000000000003".padEnd(2_000_000, "61"), "hex"));
+    await site.clock.run(1000);
+    expect(await site.run(CREATE)).toMatchObject({
+      ...SUCCESS,
+      stderr: expect.stringContaining("another request is creating it"),
+    });
+    stream.destroy();
+  });
 });
 
 describe("backup restore -new-cluster", () => {
@@ -187,14 +224,31 @@ describe("backup restore -new-cluster", () => {
     expect(await servers[2].json("GET /v1/kv/color?raw")).toBe(2);
   });
 
+  test("issues higher indexes, and so fencing numbers, than the lost cluster", async () => {
+    await using site = await startSite(1);
+    const write = async (server: SimAgent): Promise<number | undefined> => {
+      await server.json("PUT /v1/kv/color", "2");
+      return (await server.json<{ ModifyIndex: number }[]>("GET /v1/kv/color"))[0]?.ModifyIndex;
+    };
+    await site.saveBackup(site.servers[0]);
+    for (let n = 0; n < 50; n += 1) await site.servers[0].json("PUT /v1/kv/color", `${n}`);
+    const lost = await write(site.servers[0]);
+
+    const server = await site.boot("server-1");
+    expect(await site.run(RESTORE)).toMatchObject(SUCCESS);
+    expect(await write(server)).toBeGreaterThan(lost ?? Infinity);
+  });
+
   test("finishes an interrupted run although the new cluster has saved a later backup", async () => {
     await using site = await startSite(1);
     await site.saveBackup(site.servers[0]);
     const server = await site.boot("server-1");
     expect(await site.run(`${RESTORE} -timeout=0s`)).toMatchObject(failure("No cluster leader"));
     await site.clock.run(20_000);
-    await site.saveBackup(server, BACKUP_NAME.replace("900", "999"));
+    const later = BACKUP_NAME.replace("900", "999");
+    await site.saveBackup(server, later);
 
+    expect(await site.run(`${RESTORE} ${later}`)).toMatchObject(failure("Nothing was restored"));
     expect(await site.run(RESTORE)).toMatchObject(SUCCESS);
     expect(await site.run(RESTORE)).toMatchObject(failure("Nothing was restored"));
   });
@@ -225,6 +279,25 @@ describe("backup restore -new-cluster", () => {
 });
 
 describe("the tokens after a restore", () => {
+  test("a revoked one stays deleted if the note in the DNS policy is lost", async () => {
+    await using site = await startSite(1);
+    const [server] = site.servers;
+    await site.clock.run(1000);
+    await site.run("secure add-client app-1");
+    const { token } = await site.findMachine("app-1");
+    const { body } = await server.call("GET /v1/acl/token/self", undefined, token);
+    await server.json(`DELETE /v1/acl/token/${(JSON.parse(body) as Token).AccessorID}`);
+    const { ID, Name, Rules } = await server.json<Policy>("GET /v1/acl/policy/name/read-services");
+    await server.json(`PUT /v1/acl/policy/${ID}`, JSON.stringify({ Name, Rules }));
+
+    // Each run stands for an operator whose copy of the directory has not noticed the revocation.
+    const record = await site.read("secure/operator/created-tokens");
+    for (const _ of [1, 2]) {
+      await site.write("secure/operator/created-tokens", record);
+      expect(await site.run(CREATE)).toMatchObject(failure("-recreate nodes/app-1"));
+    }
+  });
+
   test("revoked and removed ones stay deleted, and newer ones return", async () => {
     await using site = await startSite(1);
     const [server] = site.servers;

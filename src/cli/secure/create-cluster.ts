@@ -98,7 +98,7 @@ export async function createCluster(
   await updateRecord(platform, root, ({ created }) => ({
     created: [...new Set([...created, datacenter])],
   }));
-  await server.waitForVoters(backup && [backup.name, earlier]);
+  await server.waitForVoters(backup && (backup.isNamed ? [backup.name] : [backup.name, earlier]));
 }
 
 const isReadReplica = (setting: Machine["setting"]): boolean =>

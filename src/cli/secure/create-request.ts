@@ -12,6 +12,8 @@ const GLANCE_TIMEOUT_MS = 5000;
 
 export interface NewBackup {
   readonly name: string;
+  /** Whether the user has chosen it by its name, so that no other backup will do. */
+  readonly isNamed: boolean;
   /** Yields the snapshot archive, each time from its start. */
   readonly read: () => AsyncIterable<Uint8Array>;
 }

@@ -44,7 +44,8 @@ async function create(request: HttpRequest): Promise<HttpResponse> {
   return EMPTY_RESPONSE;
 }
 
-const NEEDS = "Requires the agent's `acl.tokens.agent_recovery` token. Not available in Consul.";
+const NEEDS =
+  "Requires the `acl.tokens.agent_recovery` token from the agent's configuration. Not available in Consul.";
 
 export const agentClusterRoute = defineRoute("/v1/agent/cluster", "Agent", {
   audit: ({ query }) => [
@@ -61,7 +62,7 @@ export const agentClusterRoute = defineRoute("/v1/agent/cluster", "Agent", {
   },
   PUT: {
     summary: "Create the datacenter's cluster",
-    description: `Creates a cluster of the listed servers, which then elect a leader. Always send it to the same server, so that concurrent requests can't both succeed. A backup's data is in place before any request is served, and must fit the storage quota. ${NEEDS}`,
+    description: `Creates a cluster of the listed servers, which then elect a leader. Of concurrent requests, at most one succeeds. A backup's data is in place before any request is served, and must fit the storage quota. ${NEEDS}`,
     permission: "by-handler",
     query: {
       ...TOKEN_PARAMETERS,

@@ -5,7 +5,7 @@ const ServerState = struct("ClusterStateServer", {
   Name: text({ description: "The server's node name." }),
   State: text({
     description:
-      "`member` if the server has a cluster's data, `empty` if it waits for a cluster, `bootstrapping` if it is empty and has `bootstrap` or `bootstrap_expect`, and `unknown` if it did not answer.",
+      "`member` if the server has a cluster's data, `empty` if it waits for a cluster, `bootstrapping` if it is empty and has `bootstrap` or `bootstrap_expect`, `unavailable` if it is empty and is creating a cluster or runs an older version, and `unknown` if it did not answer.",
   }),
   ReadReplica: bool({ description: "Whether the server is a read replica, which never votes." }),
   Voter: bool({ description: "Whether the server votes in the answering server's cluster." }),
@@ -58,6 +58,7 @@ export function validateCreation(
 
   for (const { Name, State, ReadReplica } of servers) {
     if (State === "unknown") return `${Name} does not answer ${Node}`;
+    if (State === "unavailable") return `${Name} is creating a cluster, or runs an older version`;
     if (State === "bootstrapping") return `${Name} has bootstrap or bootstrap_expect`;
     // Two operators with different lists could otherwise each create a cluster.
     if (!ReadReplica && !names.includes(Name)) return `${Name} is running, but is not listed`;

@@ -25,7 +25,7 @@ export interface RaftStats {
   readonly Reason: string;
   /** The wall clock of the server, in milliseconds since 1970. 0 for Consul. */
   readonly WallMs: number;
-  /** The node ID of a server without a log. Otherwise it is empty, as it is for Consul. */
+  /** The node ID of a server that has no log and is creating none. Otherwise "", as for Consul. */
   readonly ID: string;
 }
 

@@ -5,6 +5,9 @@
  *
  * Only this server writes the first state, and that state has all listed servers as its voters. So
  * the usual election and replication follow, and no write is ever acknowledged by a single disk.
+ *
+ * A server reports that it is creating before it asks the others. So if two servers get a request
+ * at once, at least one of them sees the other and refuses.
  */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
@@ -13,7 +16,7 @@ import {
   type ClusterCreation,
   type ClusterState,
 } from "../../model/index.ts";
-import { paced } from "../../platform/index.ts";
+import { paced, waitAtMost, type Clock } from "../../platform/index.ts";
 import type { FirstSnapshot, Peer } from "../../raft/index.ts";
 import type { KnownServer, RpcPool } from "../../rpc/index.ts";
 import type { FeatureGates } from "../gates/feature-gates.ts";
@@ -26,6 +29,13 @@ import type { RaftConsensus } from "../consensus/raft-consensus.ts";
 
 /** The time that another server has to report its log. */
 const ANSWER_TIMEOUT_MS = 3000;
+/** The longest pause in the upload of a backup, during which no other request can succeed. */
+const UPLOAD_PAUSE_MS = 30_000;
+/**
+ * The distance between a backup's index and that of its new cluster. The lost cluster has issued
+ * indexes after the backup, and clients still hold them as fencing numbers and for check-and-set.
+ */
+const INDEX_GAP = 1_000_000_000;
 
 interface CreatorParts {
   readonly consensus: RaftConsensus;
@@ -40,6 +50,28 @@ type SurveyedServer = Peer & NonNullable<ClusterState["Servers"]>[number];
 const conflict = (reason: string): RollcallError =>
   new RollcallError("request/conflict", `No cluster was created: ${reason}`);
 
+/**
+ * Yields the parts of an upload.
+ *
+ * @throws {RollcallError} `request/conflict` if it stalls
+ */
+async function* untilStalled(clock: Clock, upload: Backup["archive"]): AsyncGenerator<Uint8Array> {
+  const parts = upload[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      let next = undefined as IteratorResult<Uint8Array> | undefined;
+      const reading = parts.next().then((result) => (next = result));
+      await waitAtMost(clock, UPLOAD_PAUSE_MS, reading);
+      if (next === undefined) throw conflict("the upload has stalled");
+      if (next.done === true) return;
+      yield next.value;
+    }
+  } finally {
+    // After a stall, this settles only once the connection has closed.
+    parts.return?.().catch(() => undefined);
+  }
+}
+
 export class ClusterCreator implements ClusterCreation, Disposable {
   readonly #setup: ServerSetup;
   readonly #parts: CreatorParts;
@@ -49,6 +81,10 @@ export class ClusterCreator implements ClusterCreation, Disposable {
   constructor(setup: ServerSetup, parts: CreatorParts) {
     this.#setup = setup;
     this.#parts = parts;
+  }
+
+  get isCreating(): boolean {
+    return this.#isCreating;
   }
 
   async readState(): Promise<ClusterState> {
@@ -103,10 +139,11 @@ export class ClusterCreator implements ClusterCreation, Disposable {
     const requireRoom = (sizeBytes: number): void => quota.requireRoomForState(sizeBytes);
     const decode = (slices: AsyncIterable<Uint8Array>) =>
       decodeSnapshot(slices, { scheduler, skipsType, requireRoom });
-    const { meta, content } = await decodeArchive(archive, decode, undefined, clock);
+    const upload = untilStalled(clock, archive);
+    const { meta, content } = await decodeArchive(upload, decode, undefined, clock);
     gates.requireRestorable(new ReadView(content.tables));
 
-    const index = meta.Index + 1;
+    const index = meta.Index + INDEX_GAP;
     const indexes = { CreateIndex: meta.Index, ModifyIndex: meta.Index };
     keepOwnPurges(content.tables, store.snapshot());
     content.tables.systemMetadata.put({ Key: SYSTEM_METADATA.origin, Value: name, ...indexes });
@@ -161,6 +198,7 @@ export class ClusterCreator implements ClusterCreation, Disposable {
     if (stats === undefined) State = "unknown";
     else if (stats.LastIndex > 0 || stats.Condition === "damaged") State = "member";
     else if (tags.Bootstrap || tags.Expect > 0) State = "bootstrapping";
+    else if (stats.ID === "") State = "unavailable";
     // The pool can still have the node ID that a server had before it was wiped. That ID would
     // never vote.
     else if (stats.ID !== id || this.#setup.lookup.byId(id) === undefined) State = "unknown";

@@ -13,6 +13,7 @@ import { signClientAgent } from "../rpc-port/sign-client-agent.ts";
 import type { Store } from "../state/index.ts";
 import type { Verifier } from "../verify/index.ts";
 import type { Wan } from "./connect-servers.ts";
+import type { ClusterCreator } from "./cluster-creator.ts";
 import type { RaftParts } from "./create-raft.ts";
 import type { ServerSetup } from "../server-setup.ts";
 
@@ -30,6 +31,8 @@ interface PortOptions {
   readonly snapshots: Snapshots;
   readonly verifier: Verifier;
   readonly feeds: ServiceFeeds;
+  /** Undefined for a development server. */
+  readonly creator: ClusterCreator | undefined;
 }
 
 /** Creates the RPC port, and connects it to the handlers of RPC, gRPC, Raft and snapshots. */
@@ -72,6 +75,7 @@ function createHandlers(
     requestLimits,
     verifier,
     feeds,
+    creator,
   }: PortOptions,
 ): RpcHandlers & { readonly isServerAddress: (host: string) => boolean } {
   return {
@@ -84,7 +88,7 @@ function createHandlers(
       raftStats: () => ({
         ...raftStatsOf(raft.consensus, config.isReadReplica, quota.excess),
         WallMs: platform.clock.wallMs(),
-        ID: raft.consensus.lastIndex === 0 ? nodeId : "",
+        ID: raft.consensus.lastIndex === 0 && creator?.isCreating !== true ? nodeId : "",
       }),
       // A new leader writes the first tokens and config entries before it is ready. Until then,
       // followers forward their reads. So does a follower with a wrong state that it cannot repair.

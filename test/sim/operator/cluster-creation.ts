@@ -7,6 +7,8 @@
  * 3. No server drops a key that it has applied, unless it had bootstrapped alone.
  * 4. No server denies the first key, unless an empty cluster was created after that key.
  * 5. After the loss of all servers, one restore brings that key back.
+ * 6. After a restore onto new addresses, old servers that boot keep their data, and change neither
+ *    the new cluster nor the answers of a client.
  */
 import { Violation } from "../../../src/agent/simulation/violation.testkit.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";
@@ -96,7 +98,10 @@ class CreationRun {
     await clock.until(Promise.all(this.#pending));
     await clock.run(60_000);
     this.#check();
-    if (this.#hasBackup && this.#expects[0] === 0) await this.#restoreAtLast();
+    if (this.#hasBackup && this.#expects[0] === 0) {
+      await this.#restoreAtLast();
+      await this.#restoreElsewhere();
+    }
   }
 
   async #act(): Promise<void> {
@@ -257,6 +262,44 @@ class CreationRun {
     const { exitCode, stderr } = await this.#site.run("backup restore -new-cluster -from=saved");
     const read = await this.#disks[2]?.agent?.call("GET /v1/kv/first");
     if (exitCode !== 0 || read?.status !== 200) this.#violations.push(`no restore: ${stderr}`);
+    this.#check();
+  }
+
+  async #restoreElsewhere(): Promise<void> {
+    const { clock, world } = this.#site;
+    const run = async (line: string): Promise<void> => {
+      const { exitCode, stderr } = await this.#site.run(line);
+      if (exitCode !== 0) throw new Violation(`${line}: ${stderr}`);
+    };
+    // The client is the link between both clusters.
+    await run("secure add-client app-1");
+    const hcl = `retry_join = ["10.0.0.4"] retry_interval = "5s"`;
+    const client = await this.#site.boot("app-1", { host: "10.0.1.1", hcl, checksOnlyAtEnd: true });
+    this.#write(0);
+    await clock.run(10_000);
+    this.#check();
+
+    for (const { agent } of this.#disks) agent?.crash();
+    await run("secure add-server -offline 10.0.0.4 10.0.0.5 10.0.0.6");
+    await run(`secure remove -offline ${NAMES.join(" ")}`);
+    for (const n of [4, 5, 6]) await this.#site.boot(`server-${n}`, { checksOnlyAtEnd: true });
+    const servers = world.agents.slice(-3);
+    await clock.run(60_000);
+    await client.call("PUT /v1/agent/join/10.0.0.4");
+    await run("backup restore -new-cluster -from=saved");
+    await servers[0]?.json("PUT /v1/kv/moved", "1");
+
+    await clock.run([0, 3000, 60_000][this.#below(3)] ?? 0);
+    for (const { agent } of this.#disks.slice(this.#below(NAMES.length))) {
+      await clock.until(agent!.start());
+    }
+    await clock.run(120_000);
+    for (const agent of [client, ...servers]) {
+      for (const key of ["first", "moved"]) {
+        const { status, body } = await agent.call(`GET /v1/kv/${key}`);
+        if (status !== 200) this.#violations.push(`${agent.name}, ${key}: ${status} ${body}`);
+      }
+    }
     this.#check();
   }
 

@@ -3200,7 +3200,7 @@ export interface ClusterState {
 export interface ClusterStateServer {
   /** The server's node name. */
   readonly Name: string;
-  /** `member` if the server has a cluster's data, `empty` if it waits for a cluster, `bootstrapping` if it is empty and has `bootstrap` or `bootstrap_expect`, and `unknown` if it did not answer. */
+  /** `member` if the server has a cluster's data, `empty` if it waits for a cluster, `bootstrapping` if it is empty and has `bootstrap` or `bootstrap_expect`, `unavailable` if it is empty and is creating a cluster or runs an older version, and `unknown` if it did not answer. */
   readonly State: string;
   /** Whether the server is a read replica, which never votes. */
   readonly ReadReplica: boolean;

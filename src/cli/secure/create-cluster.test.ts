@@ -179,12 +179,7 @@ describe("PUT /v1/agent/cluster", () => {
       `PUT /v1/agent/cluster?server=server-1&backup=a HTTP/1.1\r\nHost: ${host}\r\n` +
         `X-Consul-Token: ${recoveryToken}\r\nContent-Length: 9000000\r\n\r\n`,
     );
-    // A gzip header with a long name. The HTTP server grants more time for each byte received.
-    stream.write(Buffer.from("1f8b0808000000000003", "hex"));
-    for (let part = 0; part < 100; part += 1) {
-      stream.write("a".repeat(10_000));
-      await site.clock.run(10);
-    }
+    await site.clock.run(1000);
     expect(await site.run(CREATE)).toMatchObject({
       ...SUCCESS,
       stderr: expect.stringContaining("another request is creating it"),

@@ -9,7 +9,7 @@
  * A server reports that it is creating before it asks the others. So if two servers get a request
  * at once, at least one of them sees the other and refuses.
  */
-import { messageOf, RollcallError } from "../../errors/index.ts";
+import { messageOf, refused, RollcallError } from "../../errors/index.ts";
 import {
   SYSTEM_METADATA,
   validateCreation,
@@ -53,16 +53,19 @@ const conflict = (reason: string): RollcallError =>
 /**
  * Yields the parts of an upload.
  *
- * @throws {RollcallError} `request/conflict` if it stalls
+ * @throws {RollcallError} `request/refused` if it stalls
  */
-async function* untilStalled(clock: Clock, upload: Backup["archive"]): AsyncGenerator<Uint8Array> {
+export async function* untilStalled(
+  clock: Clock,
+  upload: Backup["archive"],
+): AsyncGenerator<Uint8Array> {
   const parts = upload[Symbol.asyncIterator]();
   try {
     for (;;) {
       let next = undefined as IteratorResult<Uint8Array> | undefined;
       const reading = parts.next().then((result) => (next = result));
       await waitAtMost(clock, UPLOAD_PAUSE_MS, reading);
-      if (next === undefined) throw conflict("the upload has stalled");
+      if (next === undefined) throw refused("the upload has stalled");
       if (next.done === true) return;
       yield next.value;
     }

@@ -151,9 +151,11 @@ test("restores the primary datacenter, from which a second one then replicates",
   await fleet.writeRelease("next");
   await fleet.pushAll("-release=release", "server-1");
   fleet.destroy(SERVERS[0]);
-  await fleet.world.clock.run(900_000);
-
   fleet.add(SERVERS[0]);
+  // While the new server has no leader, the other datacenter fails to replicate, and backs off.
+  await fleet.push(["-yes", "-restore=secure/backups"], { killAfter: 3 });
+  await fleet.world.clock.run(200_000);
+
   const output = await fleet.pushAll("-restore=secure/backups");
   expect(output.match(/^Replication +\w+/gm)?.join()).toMatch(/^(Replication +ok,?)+$/);
 });

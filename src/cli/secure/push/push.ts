@@ -184,7 +184,8 @@ async function finish(
     await waitFor(context, datacenters.some(({ isNew }) => isNew) ? undefined : 0, async () => {
       ({ topics } = judgeCluster(await reader.read({ timeoutMs: STATUS_TIMEOUT_MS }).complete));
       const replication = topics.find(({ Name }) => Name === "Replication");
-      return replication?.Status === "critical" ? replication.Problems[0]?.Text : undefined;
+      const isFailing = replication?.Status === "critical" || replication?.Status === "warning";
+      return isFailing ? replication.Problems[0]?.Text : undefined;
     });
     const lines = formatTopics(topics, painterFor(context, "stdout"));
     stdout(

@@ -5787,6 +5787,8 @@ export interface ServerReport {
   readonly DiskFreeBytes: number;
   /** The data directory. Empty if the server keeps its data in memory. */
   readonly DataDir: string;
+  /** The directories with the data of a cluster that the server started by mistake. */
+  readonly SetAside: readonly string[] | null;
   /** The server's own backups. `Location` is empty if it takes none, as when the leader uploads them to a bucket. */
   readonly Backup: BackupStatus;
   /** The certificates that the server uses. */

@@ -58,6 +58,7 @@ export * from "./catalog/service-ports.ts";
 export * from "./mesh/sidecar.ts";
 export * from "./reports/purge-status.ts";
 export * from "./reports/state-change.ts";
+export * from "./cluster-epoch.ts";
 export * from "./replication-source.ts";
 export * from "./system-metadata.ts";
 export * from "./mesh/virtual-ip.ts";

@@ -1,14 +1,12 @@
 /** The identity of the data that another datacenter copies. */
 import { struct, text, type Static } from "./schema/schema.ts";
 
-/** The ID and the trust domain are in the replicated state, so a restore brings them back. */
+/** Consul and Rollcall 3 have only the trust domain. */
 export const SourceIdentity = struct("SourceIdentity", {
-  /** The ID of the cluster in which the data began; "" from Consul and from Rollcall 3. */
   ClusterID: text(),
-  /**
-   * Orders the clusters that have this data. An old server that boots after a restore has an
-   * earlier one.
-   */
+  /** The ID of the cluster in which the data began. It is in the state, and so in backups. */
+  FirstClusterID: text(),
+  /** See cluster-epoch.ts. */
   Epoch: text(),
   /** The trust domain of the service mesh; "" without a certificate authority. */
   TrustDomain: text(),

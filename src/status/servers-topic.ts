@@ -80,8 +80,23 @@ function withOtherClusters({ reports }: Facts, findings: Findings): Findings {
   };
 }
 
+/** Adds the directories with writes that a server acknowledged, and that this cluster lacks. */
+function withSetAside({ reports }: Facts, findings: Findings): Findings {
+  const problems = (reports.value?.Servers ?? []).flatMap(({ Name, SetAside }) =>
+    SetAside?.length
+      ? problem(
+          `servers:set-aside/${Name}`,
+          "warning",
+          `${Name} has set aside the writes of a second cluster in ${SetAside.join(", ")}`,
+          "docs/runbooks/servers.md#a-server-has-set-data-aside",
+        )
+      : [],
+  );
+  return { ...findings, Problems: [...findings.Problems, ...problems] };
+}
+
 export const judgeServers = (facts: Facts): Findings =>
-  withOtherClusters(facts, judgeOwnCluster(facts));
+  withSetAside(facts, withOtherClusters(facts, judgeOwnCluster(facts)));
 
 const ALIVE = 1;
 

@@ -3,6 +3,7 @@
  * A server needs both before Raft has started, because it rejoins the LAN pool first.
  */
 import { join } from "node:path";
+import { SET_ASIDE_PREFIX } from "../../model/index.ts";
 import type { SerfMember } from "../../gossip/serf/index.ts";
 import {
   readReplaceable,
@@ -24,7 +25,7 @@ export interface StoredCluster {
   readonly peers: readonly string[];
   /** The last gossip entry of each other Raft peer. A stored file can lack this list. */
   readonly members: readonly StoredMember[];
-  /** See cluster-epoch.ts. It is missing instead of empty. */
+  /** See model/cluster-epoch.ts. It is missing instead of empty. */
   readonly epoch?: string | undefined;
   /** A host of the cluster that the next start joins, after it has set the Raft data aside. */
   readonly rejoin?: string | undefined;
@@ -70,14 +71,21 @@ export function writeClusterFile(
  *
  * @throws {RollcallError} `disk/failed`
  */
-export async function setRaftAside({ disk, clock }: Platform, dataDir: string): Promise<string> {
+export async function setRaftAside(
+  platform: Platform,
+  dataDir: string,
+  cluster: StoredCluster,
+): Promise<string> {
+  const { disk, clock } = platform;
   const time = secondsTimestamp(clock.wallMs()).replaceAll(/[-:]/g, "");
-  const [raft, aside] = [join(dataDir, "raft"), join(dataDir, `set-aside-${time}`)];
+  const [raft, aside] = [join(dataDir, "raft"), join(dataDir, SET_ASIDE_PREFIX + time)];
   await disk.makeDirectory(aside);
   await disk.rename(raft, join(aside, "raft"), { isDurable: true });
   // Without this file, the next start would find that the server has lost its directory.
   await disk.makeDirectory(raft);
   await disk.link(join(aside, "raft", "node-id"), join(raft, "node-id"));
+  // An operator can start a server on the directory to read it.
+  await writeClusterFile(platform, aside, { ...cluster, rejoin: undefined });
   return aside;
 }
 

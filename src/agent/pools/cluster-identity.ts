@@ -14,7 +14,7 @@
  *    IDs in one cluster become one.
  * 3. An agent without an ID stays with the cluster that has most live servers. After their loss, it
  *    accepts a rebuilt cluster, but never one that its restored cluster has replaced
- *    (cluster-epoch.ts).
+ *    (model/cluster-epoch.ts).
  *
  * A development server is a cluster of its own without an ID. dev-servers.ts has its rules.
  */
@@ -23,6 +23,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { ipText } from "../../encoding/go/index.ts";
 import type { Candidate, MemberEventKind, Serf, SerfMember } from "../../gossip/serf/index.ts";
 import type { Tags } from "../../gossip/serf/wire/index.ts";
+import { createEpoch, EPOCH_TAG, epochOf, latestEpoch, replacesEpoch } from "../../model/index.ts";
 import { every, KeyedQueue, type Logger, type Platform } from "../../platform/index.ts";
 import type { Server } from "../../server/index.ts";
 import {
@@ -33,9 +34,9 @@ import {
   writeClusterFile,
   type StoredMember,
 } from "./cluster-file.ts";
-import { createEpoch, EPOCH_TAG, epochOf, latestEpoch, replaces } from "./cluster-epoch.ts";
 import { DevServers } from "./dev-servers.ts";
 import { OtherClusters } from "./other-clusters.ts";
+import { readRestoredCluster, writeRestoredCluster } from "./restored-cluster-file.ts";
 
 const CLUSTER_TAG = "cluster";
 /** The length of an ID. It is short, because all tags of a member share 512 bytes. */
@@ -117,19 +118,20 @@ export class ClusterIdentity {
   }
 
   /**
-   * Reads the file of a server.
+   * Reads the file of a server or of a client agent.
    *
    * @returns the host to join, if the server has set its data aside
    * @throws {RollcallError} `disk/failed`
    */
   async load(): Promise<string | undefined> {
     const { platform, logger, config } = this.#options;
+    this.#restored = (await readRestoredCluster(platform, config)) ?? this.#restored;
     if (!config.server || config.devMode) return undefined;
     const stored = await readClusterFile(platform, config.dataDir);
     if (stored.rejoin !== undefined) {
       logger.warn(
         "Set aside the data of the cluster that this server started by mistake. Writes that it accepted are only in that directory",
-        { directory: await setRaftAside(platform, config.dataDir) },
+        { directory: await setRaftAside(platform, config.dataDir, stored) },
       );
       return stored.rejoin;
     }
@@ -207,7 +209,7 @@ export class ClusterIdentity {
       !this.isForeign(server.tags) || this.#isLiveMember(server) || this.#isReturning(server);
     if (first === undefined || servers.some(isAdmitted)) return;
     this.others.add(servers);
-    if (replaces(epochOfCluster(servers), this.#own.epoch ?? "")) this.onLaterCluster(members);
+    if (replacesEpoch(epochOfCluster(servers), this.#own.epoch ?? "")) this.onLaterCluster(members);
     throw new RollcallError(
       "gossip/refused",
       `Member '${first.name}' at ${ipText(first.addr)} is a server of another cluster: its cluster ID is ${clusterIdOf(first.tags)}, and this agent belongs to ${this.#currentId || this.#joiningId}. ` +
@@ -217,14 +219,17 @@ export class ClusterIdentity {
   }
 
   /** Keeps the ID and the file of this server up to date, until disposed. */
-  follow(lan: Serf, raft: RaftView): Disposable {
+  follow(
+    { lan, wan }: { readonly lan: Serf; readonly wan: Serf | undefined },
+    raft: RaftView,
+  ): Disposable {
     const { clock } = this.#options.platform;
     let pending: Disposable | undefined;
     const update = (): void => {
       pending = undefined;
       if (lan.state !== "alive") return;
       this.#restoreFailedPeers(lan, raft);
-      this.#updateOwn(lan, raft);
+      this.#updateOwn(wan === undefined ? [lan] : [lan, wan], raft);
     };
     // Raft and gossip report a change in the middle of a step, and thousands can come together.
     const updateSoon = (): void => void (pending ??= clock.after(0, update));
@@ -265,7 +270,7 @@ export class ClusterIdentity {
   /** Whether this agent has no ID, and has belonged to a cluster that replaces the given one. */
   #isReplaced(id: string, epoch = ""): boolean {
     if (this.#own.id !== "" || id === "" || id === this.#restored.id) return false;
-    return replaces(this.#restored.epoch, latestEpoch([epoch, this.#epochs.get(id) ?? ""]));
+    return replacesEpoch(this.#restored.epoch, latestEpoch([epoch, this.#epochs.get(id) ?? ""]));
   }
 
   #count(clusterId: string, change: number): void {
@@ -280,9 +285,19 @@ export class ClusterIdentity {
     this.#currentId =
       this.#own.id || mostCommon(this.#serverCounts, previous, (id) => this.#isReplaced(id));
     const epoch = this.#epochs.get(this.#currentId) ?? "";
-    if (replaces(epoch, this.#restored.epoch)) this.#restored = { id: this.#currentId, epoch };
+    if (replacesEpoch(epoch, this.#restored.epoch)) this.#setRestored(this.#currentId, epoch);
     if (this.#currentId !== "") this.#joiningId = "";
     if (this.#currentId !== previous && previous !== "") this.onClusterChange();
+  }
+
+  #setRestored(id: string, epoch: string): void {
+    const { platform, logger, config } = this.#options;
+    this.#restored = { id, epoch };
+    this.#writes
+      .run("file", () => writeRestoredCluster(platform, config, this.#restored))
+      .catch((error: unknown) =>
+        logger.warn("Failed to store the cluster ID", { error: messageOf(error) }),
+      );
   }
 
   /**
@@ -299,7 +314,7 @@ export class ClusterIdentity {
     this.#unseenPeers = [];
   }
 
-  #updateOwn(lan: Serf, raft: RaftView): void {
+  #updateOwn(pools: readonly Serf[], raft: RaftView): void {
     const { logger } = this.#options;
     const warn = (error: unknown): void =>
       logger.warn("Failed to store or announce the cluster ID", { error: messageOf(error) });
@@ -326,8 +341,10 @@ export class ClusterIdentity {
     if (id === previous.id && epoch === previous.epoch) return;
 
     if (id !== previous.id) logger.info("This server's cluster ID has changed", { id });
-    const { [CLUSTER_TAG]: _id, [EPOCH_TAG]: _epoch, ...others } = lan.local.tags;
-    lan.setTags({ ...others, ...this.tags }).catch(warn);
+    for (const pool of pools) {
+      const { [CLUSTER_TAG]: _id, [EPOCH_TAG]: _epoch, ...others } = pool.local.tags;
+      pool.setTags({ ...others, ...this.tags }).catch(warn);
+    }
   }
 
   /** The leader that creates or restores a cluster sets its epoch, and the others copy it. */
@@ -385,7 +402,7 @@ export function selectForeignLists<List extends { readonly members: readonly Can
     .toSorted((a, b) => b.servers.length - a.servers.length);
   const epochs = identified.map(({ servers }) => epochOfCluster(servers));
   const current = identified.filter(
-    (_, at) => !epochs.some((epoch) => replaces(epoch, epochs[at] ?? "")),
+    (_, at) => !epochs.some((epoch) => replacesEpoch(epoch, epochs[at] ?? "")),
   );
   const selected = mostCommon(countIds(current.map(({ servers }) => clusterOf(servers))));
   return identified

@@ -79,6 +79,7 @@ export async function startPool(
   options: PoolOptions,
   pool: PoolName,
   onOtherMember: () => void,
+  clusterTags: ClusterIdentity["tags"],
   identity?: LanIdentity,
 ): Promise<Serf> {
   const { platform, metrics, config, currentConfig, nodeId } = options;
@@ -92,7 +93,7 @@ export async function startPool(
   const isPersistent = !config.devMode && config.dataDir !== "";
   if (isPersistent) await platform.disk.makeDirectory(join(config.dataDir, "serf"));
 
-  const tags = { ...poolTags(config, nodeId, pool, platform.host), ...identity?.cluster.tags };
+  const tags = { ...poolTags(config, nodeId, pool, platform.host), ...clusterTags };
   const nodeIds = new NodeIds();
   let serf: Serf | undefined;
   const tunnel = pool === "wan" ? options.gateways : undefined;

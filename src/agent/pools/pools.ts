@@ -66,13 +66,14 @@ export class Pools implements AsyncDisposable {
     const scope = new DisposableScope();
     try {
       const confirmKey = await discardUnconfirmedKey(platform.disk, logger, config);
-      const hasWan = poolsOf(config).includes("wan");
-      const wan = hasWan ? scope.use(await startPool(options, "wan", confirmKey)) : undefined;
       const nameConflict = new NameConflict(platform.clock, logger, config.nodeName);
       const cluster = new ClusterIdentity(options);
       const identity = { nameConflict, cluster, oldServers: new OldServerFilter() };
       const rejoin = await cluster.load();
-      const lan = scope.use(await startPool(options, "lan", confirmKey, identity));
+      const wan = poolsOf(config).includes("wan")
+        ? scope.use(await startPool(options, "wan", confirmKey, cluster.tags))
+        : undefined;
+      const lan = scope.use(await startPool(options, "lan", confirmKey, cluster.tags, identity));
       nameConflict.start(lan);
       const pools = new Pools(lan, wan, identity, options, scope);
       if (config.server) cluster.onLaterCluster = (members) => pools.#reportToSuccessor(members);

@@ -69,7 +69,7 @@ export async function startCluster(
 
   if (role.kind === "server" && isDurableServer(config)) {
     scope.use(recordLastSeen(platform, logger, config));
-    scope.use(pools.identity.cluster.follow(pools.lan, role.consensus));
+    scope.use(pools.identity.cluster.follow(pools, role.consensus));
   }
   return { pools, role, rpcRate, recorder, serverModule };
 }

@@ -41,6 +41,9 @@ const ExpiringToken = struct("ExpiringToken", {
 });
 export type ExpiringToken = Static<typeof ExpiringToken>;
 
+/** Begins the names of the directories in `SetAside`. */
+export const SET_ASIDE_PREFIX = "set-aside-";
+
 export const ServerReport = struct("ServerReport", {
   Name: text({ description: "The server's node name." }),
   Address: text({ description: "The server's RPC address, as `host:port`." }),
@@ -62,6 +65,9 @@ export const ServerReport = struct("ServerReport", {
   }),
   DataDir: text({
     description: "The data directory. Empty if the server keeps its data in memory.",
+  }),
+  SetAside: list(text(), {
+    description: "The directories with the data of a cluster that the server started by mistake.",
   }),
   Backup: described(
     "The server's own backups. `Location` is empty if it takes none, as when the leader uploads them to a bucket.",

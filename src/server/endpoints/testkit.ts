@@ -171,7 +171,8 @@ export function endpointsUnderTest(
     replication: {
       readOnlyPrefixes: [],
       states: () => [],
-      identity: () => Promise.resolve({ ClusterID: "", Epoch: "", TrustDomain: "" }),
+      identity: () =>
+        Promise.resolve({ ClusterID: "", FirstClusterID: "", Epoch: "", TrustDomain: "" }),
     },
     reports: {
       backups: async () => NO_BACKUPS,

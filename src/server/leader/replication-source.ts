@@ -2,11 +2,18 @@
  * Ties what this datacenter copies to the cluster from which it came. A source that has lost its
  * data is another cluster under the same name, and following it would destroy the last copy.
  *
- * The source names its identity, and this datacenter stores the first one in its system metadata.
+ * The source names its identity, and this datacenter stores it in its system metadata.
  * Each reply of the source is used only if the source still has that identity afterward.
  */
 import { reasonOf, RollcallError } from "../../errors/index.ts";
-import { SYSTEM_METADATA, type Command, type SourceIdentity } from "../../model/index.ts";
+import {
+  latestEpoch,
+  replacesEpoch,
+  SYSTEM_METADATA,
+  SourceIdentity,
+  zeroValue,
+  type Command,
+} from "../../model/index.ts";
 import { DEFAULT_QUERY, isUnknownMethod, type Delegate } from "../../rpc/index.ts";
 import { systemMetadataCommand, type Store } from "../state/index.ts";
 
@@ -32,14 +39,15 @@ export class OtherSourceError extends RollcallError {
  */
 export async function ownIdentity(
   { store, apply }: Writer,
-  { ClusterID: clusterId, Epoch = "" }: { readonly ClusterID: string; readonly Epoch?: string },
+  { ClusterID, Epoch = "" }: { readonly ClusterID: string; readonly Epoch?: string },
 ): Promise<SourceIdentity> {
   const stored = store.view().systemMetadata(SYSTEM_METADATA.firstClusterId);
   if (stored === undefined) {
-    await apply(systemMetadataCommand(SYSTEM_METADATA.firstClusterId, clusterId));
+    await apply(systemMetadataCommand(SYSTEM_METADATA.firstClusterId, ClusterID));
   }
   return {
-    ClusterID: stored ?? clusterId,
+    ClusterID,
+    FirstClusterID: stored ?? ClusterID,
     Epoch,
     TrustDomain: store.view().ca.publicRoots().TrustDomain,
   };
@@ -55,28 +63,47 @@ export function sourceDelegate(
   source: string,
 ): Delegate {
   const key = SYSTEM_METADATA.sourcePrefix + source;
+  const verify = async (options: CallOptions): Promise<void> => {
+    const identity = await readIdentity(delegate, source, options);
+    const stored = store.view().systemMetadata(key);
+    const known = stored === undefined ? identity : (JSON.parse(stored) as SourceIdentity);
+    if (!isSameSource(known, identity)) throw new OtherSourceError(source);
+
+    const { ClusterID, FirstClusterID } = identity.ClusterID === "" ? known : identity;
+    const Epoch = latestEpoch([known.Epoch, identity.Epoch]);
+    const { TrustDomain } = identity;
+    const next = JSON.stringify({ ClusterID, FirstClusterID, Epoch, TrustDomain });
+    if (next !== stored) await apply(systemMetadataCommand(key, next));
+  };
+  let hasFailed = false;
   return {
     async call(method, args, options) {
-      const reply = await delegate.call(method, args, options);
-      const identity = await readIdentity(delegate, source, options);
-      const stored = store.view().systemMetadata(key);
-      const known = stored === undefined ? identity : (JSON.parse(stored) as SourceIdentity);
-      if (!isSameSource(known, identity)) throw new OtherSourceError(source);
-
-      const { ClusterID, Epoch } = identity.ClusterID === "" ? known : identity;
-      const next = JSON.stringify({ ClusterID, Epoch, TrustDomain: identity.TrustDomain });
-      if (next !== stored) await apply(systemMetadataCommand(key, next));
-      return reply;
+      try {
+        // A rebuilt source has low indexes, so a blocking query would hide it for minutes.
+        if (hasFailed) await verify(options);
+        hasFailed = false;
+        const reply = await delegate.call(method, args, options);
+        await verify(options);
+        return reply;
+      } catch (error) {
+        hasFailed = true;
+        throw error;
+      }
     },
   };
 }
 
-/** Compares the cluster IDs, or else the trust domains, which are all that older servers report. */
+/** Returns whether a source is the known cluster, or has continued its data. */
 function isSameSource(known: SourceIdentity, current: SourceIdentity): boolean {
-  if (known.ClusterID !== "" && current.ClusterID !== "") {
-    return known.ClusterID === current.ClusterID && known.Epoch <= current.Epoch;
+  if (known.ClusterID === "" || current.ClusterID === "") {
+    return known.TrustDomain === "" || known.TrustDomain === current.TrustDomain;
   }
-  return known.TrustDomain === "" || known.TrustDomain === current.TrustDomain;
+  // The epoch of one cluster can go back, because Rollcall 3 forgets it.
+  if (known.ClusterID === current.ClusterID) return true;
+  // A backup can be older than the first replication, and then has no ID.
+  if (replacesEpoch(current.Epoch, known.Epoch)) return true;
+  // A server that has lost only its cluster ID is later. An old one after a restore is earlier.
+  return known.FirstClusterID === current.FirstClusterID && known.Epoch <= current.Epoch;
 }
 
 async function readIdentity(
@@ -92,10 +119,10 @@ async function readIdentity(
   try {
     const query = { ...DEFAULT_QUERY, Datacenter };
     const { value } = await delegate.call("ConnectCA.Roots", query, options);
-    return { ClusterID: "", Epoch: "", TrustDomain: value.TrustDomain };
+    return { ...zeroValue(SourceIdentity), TrustDomain: value.TrustDomain };
   } catch (error) {
     if (!lacksAuthority(error)) throw error;
-    return { ClusterID: "", Epoch: "", TrustDomain: "" };
+    return zeroValue(SourceIdentity);
   }
 }
 

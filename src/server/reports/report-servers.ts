@@ -1,8 +1,15 @@
 /**
  * Collects the report of each server of this datacenter, for `rollcall status`. It needs no leader.
  */
+import { join } from "node:path";
 import { messageOf } from "../../errors/index.ts";
-import { NO_BACKUPS, ServerReport, zeroValue, type ReportsRequest } from "../../model/index.ts";
+import {
+  NO_BACKUPS,
+  ServerReport,
+  SET_ASIDE_PREFIX,
+  zeroValue,
+  type ReportsRequest,
+} from "../../model/index.ts";
 import { waitAtMost } from "../../platform/index.ts";
 import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
 import type { ServerBackups } from "../backup/index.ts";
@@ -122,13 +129,23 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
 
   const backup = options.backups?.readStatus(PREPARE_TIMEOUT_MS);
   let DiskFreeBytes = -1;
+  let SetAside: readonly string[] = [];
   if (DataDir !== "") {
+    const listing = platform.disk.list(DataDir).then(
+      (entries = []) => {
+        const names = entries.map(({ name }) => name);
+        SetAside = names
+          .filter((name) => name.startsWith(SET_ASIDE_PREFIX))
+          .map((name) => join(DataDir, name));
+      },
+      () => {},
+    );
     const measuring = platform.disk.freeBytes(DataDir).then(
       (bytes) => void (DiskFreeBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER)),
       // After an error, the report says that the free space is unknown.
       () => {},
     );
-    await waitAtMost(platform.clock, PREPARE_TIMEOUT_MS, measuring);
+    await waitAtMost(platform.clock, PREPARE_TIMEOUT_MS, Promise.all([measuring, listing]));
   }
 
   const Backup = (await backup) ?? NO_BACKUPS;
@@ -146,6 +163,7 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     StateSizeBytes: store.sizeBytes,
     DiskFreeBytes,
     DataDir,
+    SetAside,
     Backup,
     ...options.usage.findRisks(),
     Receivers: notifications.receivers?.states() ?? [],

@@ -198,3 +198,26 @@ test("does not forward requests to a server of another datacenter that has the a
   const { datacenters } = setup([member("a.dc1"), { ...member("x.dc2"), address: "10.0.0.1" }]);
   expect(datacenters.serverIn("dc2")).toBeUndefined();
 });
+
+test.each([
+  ["a restored cluster, not the old one", "A:1000000001 A:1000000001 B:1000000002r", "2"],
+  ["a restored cluster, not one without an epoch", "A: A: B:1000000002r", "2"],
+  ["the larger cluster", "B:1000000002 A:1000000001 A:1000000001", "1 2"],
+  ["the earlier cluster, not a wiped server", "B:1000000002 A:1000000001", "1"],
+  ["servers that lack their cluster's latest epoch", "A:1000000001 A:1000000002r", "0 1"],
+  ["servers without a cluster ID", ": A:1000000002r", "0 1"],
+])("calls %s", async (_, servers, expected) => {
+  const members = servers.split(" ").map((server, at) => {
+    const [cluster = "", epoch = ""] = server.split(":");
+    const plain = member(`${at}.dc2`);
+    return cluster === "" ? plain : { ...plain, tags: { ...plain.tags, cluster, epoch } };
+  });
+  const { forwarding } = setup(members);
+  const called = new Set<string>();
+  const calling = forwardToDatacenter(forwarding, "dc2", async ({ name }) => {
+    called.add(name.replace(".dc2", ""));
+    throw notSent("refused");
+  });
+  await expect(calling).rejects.toThrow("refused");
+  expect([...called].toSorted().join(" ")).toBe(expected);
+});

@@ -3,8 +3,14 @@
  * another datacenter to one of its servers (Consul: agent/router, `forwardDC` in
  * agent/consul/rpc.go).
  */
-import { getOrCreate } from "../../collections/index.ts";
-import { distanceNs, type NetworkCoordinate, type NodeCoordinate } from "../../model/index.ts";
+import { getOrCreate, groupBy } from "../../collections/index.ts";
+import {
+  distanceNs,
+  latestEpoch,
+  replacesEpoch,
+  type NetworkCoordinate,
+  type NodeCoordinate,
+} from "../../model/index.ts";
 import type { Logger, Meter, Random } from "../../platform/index.ts";
 import {
   isNoLeader,
@@ -149,7 +155,7 @@ export class DatacenterRouter implements Disposable {
 interface DatacenterServers {
   /** Names of all servers in the WAN pool. */
   readonly all: string[];
-  readonly alive: KnownServer[];
+  alive: KnownServer[];
 }
 
 /**
@@ -181,7 +187,24 @@ function groupByDatacenter({
     const hasOwnAddress = !isRoutedByName && Datacenter !== own && ownAddresses.has(server.address);
     if (isAlive(server) && !hasOwnAddress) servers.alive.push(server);
   }
+  for (const servers of known.values()) servers.alive = selectCluster(servers.alive);
   return known;
+}
+
+/**
+ * Returns the servers of one cluster, if a datacenter has several. A restored cluster goes before
+ * those that it replaces. Then the largest does, and then the earliest, because a server that has
+ * lost its data starts a later one. Servers without a cluster ID can belong to any.
+ */
+function selectCluster(servers: readonly KnownServer[]): KnownServer[] {
+  const identified = servers.filter(({ tags }) => tags.ClusterID !== undefined);
+  const clusters = [...groupBy(identified, ({ tags }) => tags.ClusterID)].map(([id, own]) => {
+    return { id, size: own.length, epoch: latestEpoch(own.map(({ tags }) => tags.Epoch ?? "")) };
+  });
+  const [selected] = clusters
+    .filter(({ epoch }) => !clusters.some((other) => replacesEpoch(other.epoch, epoch)))
+    .toSorted((a, b) => b.size - a.size || compare(a.epoch, b.epoch));
+  return servers.filter(({ tags }) => [undefined, selected?.id].includes(tags.ClusterID));
 }
 
 /**

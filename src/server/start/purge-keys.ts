@@ -6,7 +6,12 @@
 import { join } from "node:path";
 import { parseBackupLocation } from "../../config/index.ts";
 import { messageOf, refused, RollcallError } from "../../errors/index.ts";
-import { createUuid, type PurgeStatus, type ServerPurge } from "../../model/index.ts";
+import {
+  createUuid,
+  SET_ASIDE_PREFIX,
+  type PurgeStatus,
+  type ServerPurge,
+} from "../../model/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
 import { knownServer, type KnownServer, type RpcPool } from "../../rpc/index.ts";
 import { openBackupStorage, parseBackupName, type BackupName } from "../backup/index.ts";
@@ -152,11 +157,14 @@ async function listCopies({ platform, config }: ServerSetup, purge: PurgeId): Pr
   const raftDir = join(config.dataDir, "raft");
   const listImported = async (): Promise<string[]> =>
     (await namesIn(raftDir)).filter((name) => name === BACKUP_NAME);
+  const listSetAside = async (): Promise<string[]> =>
+    (await namesIn(config.dataDir)).filter((name) => name.startsWith(SET_ASIDE_PREFIX));
 
   const lists = await Promise.all([
     ...[...directories].map((directory) => listIn(directory, () => listDirectory(directory))),
     s3 === "" ? [] : listIn(s3, listBucket),
     config.devMode ? [] : listIn(raftDir, listImported),
+    config.devMode ? [] : listIn(config.dataDir, listSetAside),
   ]);
   return lists.flat();
 }

@@ -6,7 +6,7 @@ import type { UsageReport } from "../../../src/model/index.ts";
 import { eventually } from "../harness/index.ts";
 import { HOSTS, TOKEN, type Recording } from "./recording.ts";
 
-const [FIRST, SECOND] = HOSTS;
+const [FIRST, SECOND, THIRD] = HOSTS;
 const SETTINGS =
   '-hcl=performance { raft_multiplier = 2 } autopilot { server_stabilization_time = "1s" }';
 
@@ -227,5 +227,50 @@ export async function recordLookups(recording: Recording): Promise<void> {
   await recording.request<UsageReport>(FIRST, "GET usage/service/web", {
     until: ({ Verdicts }) => Verdicts?.[0]?.Verdict === "used",
     omit: ["LastUse", "LastNode", "Now", "RecordedSince", "Gaps", "Uses"],
+  });
+}
+
+/** A restored cluster has an epoch, which its client agent and a copy of its keys remember. */
+export async function recordRestored(recording: Recording): Promise<void> {
+  const startServer = (name: string, host: string, ...flags: string[]) =>
+    recording.startAgent(name, host, "-server", "-bootstrap", SETTINGS, ...flags);
+  // oxlint-disable-next-line clusters/use-the-starter -- a transcript needs the whole command line
+  const startClient = () => recording.startAgent("c1", THIRD, `-retry-join=${FIRST}`);
+  const replicate = '-hcl=replicate { prefix = "config/" from = "dc1" }';
+  const startCopy = () =>
+    // oxlint-disable-next-line clusters/use-the-starter -- a transcript needs the whole command line
+    startServer("s2", SECOND, "-datacenter=dc2", `-retry-join-wan=${FIRST}`, replicate);
+  const write = async (value: string): Promise<void> => {
+    await recording.waitFor(FIRST, "PUT kv/ready");
+    await recording.send(FIRST, "PUT kv/config/a", value);
+    const isCopied = ([key]: { Value: string }[]) => atob(key?.Value ?? "") === `"${value}"`;
+    await recording.waitFor(SECOND, "GET kv/config/a", isCopied);
+  };
+  startServer("s1", FIRST);
+  startCopy();
+  startClient();
+  await write("before");
+  // Epochs count seconds.
+  await sleep(1000);
+  for (const verb of ["save", "restore"]) {
+    await recording.command(["snapshot", verb, `-http-addr=${FIRST}:8500`, "backup"]);
+  }
+  rmSync(recording.path("backup"));
+  await write("after");
+  await sleep(2000);
+
+  await recording.freeze();
+  startServer("s1", FIRST);
+  startClient();
+  await recording.request(FIRST, "GET agent/members", {
+    until: (members: unknown[]) => members.length === 2,
+    omit: ["build", "rollcall", "quota"],
+  });
+  await recording.request(THIRD, "GET kv/config/a");
+  startCopy();
+  await recording.request(FIRST, "DELETE kv/config/a");
+  await recording.request(FIRST, "PUT kv/config/b");
+  await recording.request(SECOND, "GET kv/config/?keys", {
+    until: (keys) => String(keys) === "config/b",
   });
 }

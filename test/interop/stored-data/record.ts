@@ -17,6 +17,7 @@ import {
   recordLookups,
   recordPurged,
   recordRareCommands,
+  recordRestored,
   recordStamps,
   recordWholeRecords,
 } from "./raft-scenes.ts";
@@ -37,6 +38,7 @@ const SCENES: Readonly<Record<string, (recording: Recording) => Promise<void>>> 
   stamps: recordStamps,
   lookups: recordLookups,
   purged: recordPurged,
+  restored: recordRestored,
   "whole-records": recordWholeRecords,
   "secure-directory": recordSecureDirectory,
   "secure-record": recordSecureRecord,

@@ -82,6 +82,12 @@ test("a copy stays as it is, until its source is restored", async () => {
   await dc.clock.run(130_000);
   expect(await dc.readCopy()).toEqual({ ...dc.before, keys: [btoa("old")] });
   expect(await dc.run("status")).toMatch(/Replication +ok/);
+  // Requests from other datacenters select a cluster by these tags.
+  const wan = await dc.get<{ Name: string; Tags: object }[]>(COPY, "/v1/agent/members?wan=1");
+  expect(wan.find(({ Name }) => Name === "s1.dc1")?.Tags).toMatchObject({
+    cluster: expect.any(String),
+    epoch: expect.stringMatching(/r$/),
+  });
 
   // The old server has the same data as the backup, and must not bring the deleted key back.
   await dc.stop(SOURCE);

@@ -51,25 +51,30 @@ async function loseFirstServer(dc: Datacenter, settings: string, seconds: number
   dc.eraseDisk(hostOf(1));
 }
 
-test("a wiped server whose only join address is its own joins without a bootstrap", async () => {
-  await using dc = createDatacenter();
-  await loseFirstServer(dc, BOOTSTRAP, 45);
-  await dc.start(1, BOOTSTRAP, [1]);
-  expect(await dc.read(1)).toBe("real");
-  await dc.pass(30);
-  expect(await dc.status(1)).toContain("3 servers, tolerates 1 failure");
-  expect(dc.exitOf(1)).toBeUndefined();
-});
+test.each([["whose only join address is its own", [1]]])(
+  "a wiped server %s joins without a bootstrap",
+  async (_, joins) => {
+    await using dc = createDatacenter();
+    await loseFirstServer(dc, BOOTSTRAP, 45);
+    await dc.start(1, BOOTSTRAP, joins);
+    expect(await dc.read(1)).toBe("real");
+    await dc.pass(30);
+    expect(await dc.status(1)).toContain("3 servers, tolerates 1 failure");
+    expect(dc.exitOf(1)).toBeUndefined();
+  },
+);
 
 test.each([
-  ["after it has failed", BOOTSTRAP, 45],
-  ["at once", BOOTSTRAP, 0],
-  ["with its node ID and `bootstrap`", `${SERVER} bootstrap = true ${FIXED_ID}`, 45],
-])("a wiped server without join addresses %s sets its data aside", async (_, settings, pause) => {
+  ["with a new node ID", BOOTSTRAP],
+  ["with its node ID and `bootstrap`", `${SERVER} bootstrap = true ${FIXED_ID}`],
+])("a wiped server %s sets aside what it stored while cut off", async (_, settings) => {
   await using dc = createDatacenter();
-  await loseFirstServer(dc, settings, pause);
+  await loseFirstServer(dc, settings, 45);
+  const partition = dc.links.partition([hostOf(1)], [hostOf(2), hostOf(3)]);
   await dc.start(1, settings, []);
-  await dc.pass(pause === 0 ? 5 : 1);
+  await dc.send(1, "PUT /v1/kv/key", "own");
+  partition[Symbol.dispose]();
+  await dc.pass(15);
   expect(dc.exitOf(1)).toContain("is a peer of the cluster");
 
   await dc.stop(1);
@@ -78,8 +83,26 @@ test.each([
   await dc.pass(30);
   expect(await dc.send(1, "GET /v1/kv/key?raw&stale")).toBe("real");
   expect(await dc.status(1)).toContain("3 servers, tolerates 1 failure");
-  const files = [...dc.machineAt(hostOf(1)).disk.filesBelow("/data").keys()];
-  expect(files).toContainEqual(expect.stringMatching(/^\/data\/set-aside-\w+\/raft\/wal\/.*\.wal/));
+
+  // The operator finds the directory, and reads its writes with a server of its own.
+  const [, aside = ""] =
+    /s1 has set aside[^]*?(\/data\/set-aside-\w+)/.exec(await dc.status(2)) ?? [];
+  expect(aside).not.toBe("");
+  await dc.stop(1);
+  await dc.copyDisk(hostOf(1), hostOf(7));
+  const { disk } = dc.machineAt(hostOf(7));
+  await disk.rename("/data", "/old");
+  await disk.rename(aside.replace("/data", "/old"), "/data");
+  await dc.start(7, SERVER, [], "s1");
+  expect(await dc.read(7)).toBe("own");
+});
+
+test("a leader that returns wiped before the next election exits after it", async () => {
+  await using dc = createDatacenter();
+  await loseFirstServer(dc, BOOTSTRAP, 0);
+  await dc.start(1, BOOTSTRAP, []);
+  await dc.pass(5);
+  expect(dc.exitOf(1)).toContain("is a peer of the cluster");
 });
 
 test("a server that has lost only its log asks the members that it knew", async () => {
@@ -96,16 +119,26 @@ test("a server that has lost only its log asks the members that it knew", async 
   expect([await dc.read(1), dc.exitOf(1)]).toEqual(["real", undefined]);
 });
 
+async function addAndRemovePeer(dc: Datacenter): Promise<void> {
+  await dc.start(4, SERVER, [1]);
+  await dc.pass(3);
+  await dc.send(4, "PUT /v1/agent/leave");
+  await dc.pass(15);
+  expect(await dc.send(1, "GET /v1/status/peers")).not.toContain(hostOf(4));
+}
+
 test.each([
-  ["was restored", "s1", true],
-  ["has another name than the peer at its address", "staging", false],
-])("a single server keeps its data if it %s", async (_, name, isRestored) => {
+  ["was restored", "s1", (dc: Datacenter) => dc.restore(hostOf(1), hostOf(1))],
+  ["has restarted", "s1", (dc: Datacenter) => dc.stop(1).then(() => dc.start(1, BOOTSTRAP, []))],
+  ["has had a peer", "s1", addAndRemovePeer],
+  ["has another name than the peer at its address", "staging", async () => {}],
+])("a single server keeps its data if it %s", async (_, name, change) => {
   await using dc = createDatacenter();
   await loseFirstServer(dc, BOOTSTRAP, 45);
-  const partition = dc.links.partition([hostOf(1)], [hostOf(2), hostOf(3)]);
+  const partition = dc.links.partition([hostOf(1), hostOf(4)], [hostOf(2), hostOf(3)]);
   await dc.start(1, BOOTSTRAP, [], name);
   await dc.send(1, "PUT /v1/kv/key", "own");
-  if (isRestored) await dc.restore(hostOf(1), hostOf(1));
+  await change(dc);
   partition[Symbol.dispose]();
   await dc.pass(90);
 
@@ -149,8 +182,17 @@ test.each([
 
   await dc.stop(4);
   await dc.pass(60);
-  expect(await dc.read(8)).not.toBe("old");
+  await dc.stop(9);
+  await dc.start(9, "", [...old, 4]);
+  await dc.pass(10);
+  expect([await dc.read(8), await dc.read(9)]).not.toContain("old");
   await dc.start(4, BOOTSTRAP, []);
   await dc.pass(40);
   expect([await dc.read(8), await dc.read(9)]).toEqual(["new", "new"]);
+
+  // An operator can still move a client to an older cluster.
+  for (const agent of [4, 8, 9]) await dc.stop(agent);
+  await dc.start(9, "", old);
+  await dc.pass(10);
+  expect(await dc.read(9)).toBe("old");
 });

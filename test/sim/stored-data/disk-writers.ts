@@ -52,6 +52,7 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   // The data directory of a client agent.
   stored("agent/auto-config/stored-certificate", 1, CLIENTS, "auto-encrypt.json"),
   stored("agent/auto-config/stored-response", 1, CLIENTS, "auto-config.json"),
+  stored("agent/pools/restored-cluster-file", 1, "4.0.0/restored", "serf/restored-cluster"),
   stored("agent/calls/cache-file", 1, CLIENTS, "agent-cache.json"),
   stored("platform/saved-file", 2, "4.0.0/lookups", "lookups.json"),
 

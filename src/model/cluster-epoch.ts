@@ -3,14 +3,13 @@
  * cluster's creation or of its latest restore, in seconds since 1970, and has the suffix "r" for a
  * restore. So a later epoch is a greater string. Clusters from before Rollcall 4 have none: "".
  */
-import type { Tags } from "../../gossip/serf/wire/index.ts";
 
 export const EPOCH_TAG = "epoch";
 
 export const createEpoch = (wallMs: number, isRestored: boolean): string =>
   String(Math.floor(wallMs / 1000)).padStart(10, "0") + (isRestored ? "r" : "");
 
-export const epochOf = ({ [EPOCH_TAG]: epoch = "" }: Tags): string =>
+export const epochOf = ({ [EPOCH_TAG]: epoch = "" }: Readonly<Record<string, string>>): string =>
   /^\d{10}r?$/.test(epoch) ? epoch : "";
 
 export const latestEpoch = (epochs: readonly string[]): string =>
@@ -20,5 +19,5 @@ export const latestEpoch = (epochs: readonly string[]): string =>
  * Returns whether a cluster replaces one with another epoch. Only a restored cluster does, because
  * a server that has lost its data creates a later cluster too.
  */
-export const replaces = (epoch: string, other: string): boolean =>
+export const replacesEpoch = (epoch: string, other: string): boolean =>
   epoch.endsWith("r") && epoch.slice(0, -1) > other.replace("r", "");

@@ -64,6 +64,8 @@ interface Owner {
   readonly world: SimPlatform;
   readonly servers: readonly SimAgent[];
   readonly leader: SimAgent | undefined;
+  /** The server of the primary datacenter, if this is a secondary one. */
+  readonly primary?: SimAgent | undefined;
   sleep(durationMs: number): Promise<void>;
 }
 
@@ -82,6 +84,8 @@ export class WatchedService {
    * of the nodes that they deny.
    */
   readonly #permittedUntil = new Map<string, number>();
+  /** The same for the primary datacenter's permissions, while a server had to ask for them. */
+  readonly #permittedByPrimaryUntil = new Map<string, number>();
   /** The last time at which a server replaced such a set by another one. */
   readonly #endedAtMs = new Map<string, number>();
   /** The versions of the service and the permissions, and when the first server replaced each. */
@@ -115,6 +119,12 @@ export class WatchedService {
       previous = denied;
       const untilIndex = Math.max(store.lastIndex, this.#permittedUntil.get(denied) ?? 0);
       this.#permittedUntil.set(denied, untilIndex);
+      // A restore can take a secondary datacenter back to before its first replicated token.
+      const primary = this.#owner.primary?.store;
+      if (primary !== undefined && store.indexes.index(indexRow.aclTokens) === 0) {
+        const [until, theirs] = [this.#permittedByPrimaryUntil, deniedIn(primary.view())];
+        until.set(theirs, Math.max(store.lastIndex, until.get(theirs) ?? 0));
+      }
       if (this.#states.has(index)) return index;
       const join = new InstanceJoin(view);
       this.#states.set(
@@ -263,7 +273,7 @@ export class WatchedService {
     const selected = this.#states.get(index)?.filter(selects);
     if (selected === undefined) return [];
     if (token === ROOT) return [selected];
-    return [...this.#permittedUntil]
+    return [...this.#permittedUntil, ...this.#permittedByPrimaryUntil]
       .filter(([, untilIndex]) => untilIndex >= index)
       .map(([denied]) => selected.filter(({ Node }) => !Node.Node.startsWith(denied)));
   }

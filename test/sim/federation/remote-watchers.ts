@@ -158,6 +158,7 @@ class RemoteWatchersRun {
     const datacenter = {
       world,
       servers: owner.agents,
+      primary: ownerNumber === 1 ? undefined : this.#others[0]?.agents[0],
       get leader() {
         return owner.agents.find(({ isLeader }) => isLeader);
       },

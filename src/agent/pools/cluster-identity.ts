@@ -210,9 +210,18 @@ export class ClusterIdentity {
     if (first === undefined || servers.some(isAdmitted)) return;
     this.others.add(servers);
     if (replacesEpoch(epochOfCluster(servers), this.#own.epoch ?? "")) this.onLaterCluster(members);
+    const theirs = clusterIdOf(first.tags);
+    const problem = `Member '${first.name}' at ${ipText(first.addr)} is a server of another cluster: its cluster ID is ${theirs}`;
+    if (this.#isReplaced(theirs, epochOf(first.tags))) {
+      throw new RollcallError(
+        "gossip/refused",
+        `${problem}, and this agent belongs to ${this.#restored.id}, which was restored from a backup later. ` +
+          `To go back to the older cluster, stop this agent, delete "serf/restored-cluster" in its data directory, and start it again`,
+      );
+    }
     throw new RollcallError(
       "gossip/refused",
-      `Member '${first.name}' at ${ipText(first.addr)} is a server of another cluster: its cluster ID is ${clusterIdOf(first.tags)}, and this agent belongs to ${this.#currentId || this.#joiningId}. ` +
+      `${problem}, and this agent belongs to ${this.#currentId || this.#joiningId}. ` +
         `Check the addresses in retry_join. If one cluster replaces the other, stop the remaining servers of the old one. ` +
         `To move an agent to another cluster, run "rollcall leave" on it, delete "serf" and "raft" in its data directory, and start it again`,
     );

@@ -51,18 +51,15 @@ async function loseFirstServer(dc: Datacenter, settings: string, seconds: number
   dc.eraseDisk(hostOf(1));
 }
 
-test.each([["whose only join address is its own", [1]]])(
-  "a wiped server %s joins without a bootstrap",
-  async (_, joins) => {
-    await using dc = createDatacenter();
-    await loseFirstServer(dc, BOOTSTRAP, 45);
-    await dc.start(1, BOOTSTRAP, joins);
-    expect(await dc.read(1)).toBe("real");
-    await dc.pass(30);
-    expect(await dc.status(1)).toContain("3 servers, tolerates 1 failure");
-    expect(dc.exitOf(1)).toBeUndefined();
-  },
-);
+test("a wiped server whose only join address is its own joins without a bootstrap", async () => {
+  await using dc = createDatacenter();
+  await loseFirstServer(dc, BOOTSTRAP, 45);
+  await dc.start(1, BOOTSTRAP, [1]);
+  expect(await dc.read(1)).toBe("real");
+  await dc.pass(30);
+  expect(await dc.status(1)).toContain("3 servers, tolerates 1 failure");
+  expect(dc.exitOf(1)).toBeUndefined();
+});
 
 test.each([
   ["with a new node ID", BOOTSTRAP],
@@ -193,6 +190,12 @@ test.each([
   // An operator can still move a client to an older cluster.
   for (const agent of [4, 8, 9]) await dc.stop(agent);
   await dc.start(9, "", old);
+  await dc.start(8, "", [1, 4]);
   await dc.pass(10);
-  expect(await dc.read(9)).toBe("old");
+  expect(dc.log(hostOf(8))).toContain("serf/restored-cluster");
+  await dc.stop(8);
+  await dc.machineAt(hostOf(8)).disk.remove("/data/serf/restored-cluster");
+  await dc.start(8, "", [1, 4]);
+  await dc.pass(10);
+  expect([await dc.read(8), await dc.read(9)]).toEqual(["old", "old"]);
 });

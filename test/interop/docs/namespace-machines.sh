@@ -57,6 +57,7 @@ case ${0##*/} in
   systemctl)
     case $1 in
       enable) start ;;
+      reload) kill -HUP "$(<"$MACHINE/pid")" ;;
       restart) kill "$(<"$MACHINE/pid")"; while is_running; do sleep 0.05; done; start ;;
       kill | disable) if is_running; then kill -KILL "$(<"$MACHINE/pid")"; fi; while is_running; do sleep 0.05; done ;;
       *) exit 1 ;;

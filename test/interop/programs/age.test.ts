@@ -2,6 +2,7 @@
  * The `age` program opens a real server's backup, and its keys work in the server's settings.
  *
  * @module-tag age
+ * @module-tag ci
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,4 +1,8 @@
-/** A cluster of `rollcall secure init` that nobody has touched for five years restarts. */
+/**
+ * A cluster of `rollcall secure init` that nobody has touched for five years restarts.
+ *
+ * @module-tag extended
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
@@ -10,7 +14,7 @@ import { createDirectory, eventually, nextAddress, Program, ROLLCALL } from "../
 
 test(
   "with the clock five years ahead, a new cluster restarts and accepts writes",
-  { tags: ["libfaketime", "extended"] },
+  { tags: ["libfaketime"] },
   async () => {
     const { disk } = nodePlatform();
     const clock = new SteppedClock();

@@ -1,6 +1,8 @@
 /**
  * Servers of this version, of the previous release and of Consul accept the certificates of the
  * intermediate CA, and none that it has forged for a server.
+ *
+ * @module-tag extended
  */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

@@ -1,4 +1,8 @@
-/** After `rollcall secure remove` and a reload, a real server refuses that key on every port. */
+/**
+ * After `rollcall secure remove` and a reload, a real server refuses that key on every port.
+ *
+ * @module-tag extended
+ */
 import { once } from "node:events";
 import { cpSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -72,7 +76,7 @@ async function findAnswering(connections: Connections): Promise<readonly string[
   return answering;
 }
 
-test("a removed person or client is refused on every port", { tags: "extended" }, async () => {
+test("a removed person or client is refused on every port", async () => {
   const work = createDirectory();
   const [root, configDir] = [join(work, "secure"), join(work, "config")];
   const host = nextAddress();

@@ -9,7 +9,7 @@ import { hostPort, type IpAddress } from "../platform/index.ts";
 import { nodePlatform } from "../platform/node/index.ts";
 import { reencode, withUnknownKey } from "./revoked-keys.testkit.ts";
 import { publicKeyId } from "./revoked-keys.ts";
-import { configurator, listen, pem, tlsConfig } from "./testkit.ts";
+import { configurator, listen, pem, testFile, tlsConfig } from "./testkit.ts";
 import { loadTls, type TlsConfigurator } from "./tls-configurator.ts";
 
 const { network, disk } = nodePlatform();
@@ -91,6 +91,15 @@ describe.each(Object.entries(PORTS))("the %s port", (_, accept) => {
 
     await revoke(port.tls, "client.pem");
     expect([await echoes(resumed), await echoes(client(session))]).toEqual([false, false]);
+  });
+
+  test("doesn't mistake a certificate for one whose text it contains", async () => {
+    const caFile = testFile("embedding.pem");
+    await using port = await serve(accept, tlsConfig("server", { verifyIncoming: true, caFile }));
+    const client = () => port.open(pem("embedding.pem"), pem("client.key"));
+    expect(await echoes(client())).toBe(true);
+    await revoke(port.tls, "client.pem");
+    expect(await echoes(client())).toBe(false);
   });
 
   test("ignores an unreadable key in a further certificate of the chain", async () => {

@@ -26,6 +26,9 @@ function blocksIn(pem: string): Block[] {
 const format = ({ label, base64 }: Block): string =>
   `-----BEGIN ${label}-----\n${base64.replaceAll(/.{1,64}/g, "$&\n")}-----END ${label}-----`;
 
+export const certificatePem = (der: Buffer): string =>
+  format({ label: "CERTIFICATE", base64: der.toString("base64"), hasHeaders: false });
+
 /** Returns each certificate in a text as PEM. A block's content may still be invalid. */
 export const certificateBlocks = (pem: string): string[] =>
   blocksIn(pem)

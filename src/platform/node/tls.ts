@@ -14,7 +14,13 @@ import { nameMismatch } from "./certificate-names.ts";
 import { storedAuthorities } from "./certificate-store.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
-import { authorityBlocks, certificateBlocks, chainBlocks, normalizePrivateKey } from "./pem.ts";
+import {
+  authorityBlocks,
+  certificateBlocks,
+  certificatePem,
+  chainBlocks,
+  normalizePrivateKey,
+} from "./pem.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
@@ -93,7 +99,8 @@ export async function secure(
 function peerCertificateOf(secured: TLSSocket): X509Certificate | undefined {
   const { X509Certificate } = process.getBuiltinModule("node:crypto");
   const { raw }: Partial<PeerCertificate> = secured.getPeerCertificate() ?? {};
-  return raw && new X509Certificate(raw);
+  // Given DER, Node first searches it for PEM, and would return a certificate in one of its fields.
+  return raw && new X509Certificate(certificatePem(raw));
 }
 
 /**

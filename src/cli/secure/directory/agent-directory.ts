@@ -29,6 +29,9 @@ export interface AgentDirectory {
 /** The name of an empty file that marks a directory whose tokens may not exist yet. */
 export const AWAITS_TOKENS = ".awaits-tokens";
 
+/** Matches where a syntax error repeats the file's text, which can be a secret. */
+const QUOTED_TEXT = /(?<=\d IDENT ).+|(?<=: key )'.*'(?= expected start)|(?<=: parsing )".*"/s;
+
 export const isConfigFile = (path: string): boolean => /^[^./][^/]*\.(hcl|json)$/.test(path);
 
 /**
@@ -83,6 +86,8 @@ export function parseConfig(path: string, text: string): MapValue {
   try {
     return path.endsWith(".json") ? parseJson(text) : parseHcl(text);
   } catch (error) {
-    throw new Failure(`Error reading ${path}: ${messageOf(error)}`);
+    throw new Failure(
+      `Error reading ${path}: ${messageOf(error).replace(QUOTED_TEXT, "(hidden)")}`,
+    );
   }
 }

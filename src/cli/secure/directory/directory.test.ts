@@ -244,3 +244,16 @@ test("no machine gets a key that isn't that of its certificate", async () => {
   const { stdout, stderr } = await secure("export", "app-1");
   expect([stdout, stderr]).toEqual(["", expect.stringContaining("with a matching key")]);
 });
+
+test.each([
+  ["encrypt = hunter2", "At 1:11: Unknown token: 1:11 IDENT (hidden)"],
+  ["meta = [{ a = hunter2 }]", "IDENT (hidden)"],
+  ['encrypt "hunter2"', "key (hidden) expected start of object"],
+  ["encrypt = 12345678901234567890123", "parsing (hidden): value out of range"],
+])("the syntax error in %s doesn't print the value", async (text, message) => {
+  const { secure, write } = await initCluster("10.0.0.1");
+  await write("secure/server-1/own.hcl", text);
+  const { stderr } = await secure("export", "server-1");
+  expect(stderr).toContain(message);
+  expect(stderr).not.toMatch(/hunter2|12345/);
+});

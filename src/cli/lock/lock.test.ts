@@ -226,6 +226,21 @@ test.each([
   expect(await running.exitCode).toBe(0);
 });
 
+test("a semaphore, which has no lock delay, is lost after 4 failed queries", async () => {
+  await using fixture = await startCommandFixture();
+  const running = await startLocked(fixture, "-n=2");
+  await fixture.platform.clock.run(1000);
+  failNext(fixture, "KVS.List", 4);
+  const entry = (await entryOf(fixture, "jobs/a/.lock")) ?? expect.fail("no lock");
+  const DirEnt = { ...entry, Key: "jobs/a/other" };
+  await fixture.delegate.call("KVS.Apply", { Datacenter: "", Op: "set", DirEnt });
+  await fixture.platform.clock.run(5000);
+  const [program] = running.programs;
+  expect(program?.signals.map(({ name }) => name)).toEqual(["SIGTERM"]);
+  program?.end(ended);
+  await running.exitCode;
+});
+
 test("a waiting command acquires the released lock, or fails after -timeout", async () => {
   await using fixture = await startCommandFixture();
   const first = await startLocked(fixture);

@@ -36,6 +36,8 @@ import { openSession } from "./session.ts";
 
 /** One per second, for as long as the lease excludes other holders. That outlasts a restart. */
 const MONITOR_RETRIES = LEASE_MS / 1000;
+/** A semaphore has no lock delay: its slot is free as soon as a silent agent's node is removed. */
+const SEMAPHORE_RETRIES = 3;
 const CHILD_FAILED = 2;
 /** Matches a command that drains before it stops, and has its own time limit for that. */
 const WRAPPER_COMMAND = /(?:^|[\s/\\])(?:rollcall|consul)(?:\.exe)? run\s/;
@@ -70,7 +72,7 @@ Usage: rollcall lock [options] prefix child...
     flag(
       "int",
       "monitor-retry",
-      "How many times to retry an unresponsive agent, once per second, before the lock is considered lost. Default: 14.",
+      "How many times to retry an unresponsive agent, once per second, before the lock is considered lost. Default: 14, or 3 for a semaphore.",
     ),
     flag("int", "n", "Maximum number of lock holders. Default: 1."),
     flag("text", "name", "Name of the session."),
@@ -117,7 +119,8 @@ Usage: rollcall lock [options] prefix child...
       if (acquired === undefined) {
         throw new Failure("Shutdown triggered or timeout during lock acquisition");
       }
-      const retryMax = flags.has("monitor-retry") ? flags.int("monitor-retry") : MONITOR_RETRIES;
+      const retries = limit === 1 ? MONITOR_RETRIES : SEMAPHORE_RETRIES;
+      const retryMax = flags.has("monitor-retry") ? flags.int("monitor-retry") : retries;
       using monitor = monitorLock(distributedLock, clock, {
         session: session.id,
         lastIndex: acquired.lastIndex,

@@ -527,6 +527,14 @@ export const AGENTS: Rows = {
     reason: "A client must not trust a lock that it has lost",
     noDetector: EVERYWHERE,
   },
+  "lock-retries": {
+    subject: "The `lock` command's queries fail while it holds a lock",
+    consul: "The command stops its child process after three retries",
+    rollcall:
+      "The command retries 14 times, or three times for a semaphore. It also stops its child process if no session renewal is confirmed for 14 seconds",
+    reason: "A lock must survive an agent restart, and its 20-second lock delay keeps others out",
+    noDetector: EVERYWHERE,
+  },
   "restarted-checks": {
     subject: "Checks after an agent restart",
     consul:

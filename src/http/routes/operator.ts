@@ -488,6 +488,7 @@ export const operatorRoutes = [
   }),
   defineRoute("/v1/operator/replication/accept", TAG, {
     scope: "cluster",
+    priority: "liveness",
     audit: ({ query }) => [{ kind: "replication", name: query.get("from") }],
     PUT: {
       summary: "Resume replication from a datacenter that was rebuilt without its data",

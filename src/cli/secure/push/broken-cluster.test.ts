@@ -50,8 +50,29 @@ test("a removed client returns under its name, on its machine", SLOW, async () =
   await using fleet = await SimFleet.running([SERVERS[0]]);
   await fleet.secure("remove", "app-1");
   await fleet.secure("add-client", `-ssh=deploy@${CLIENT}`, "app-1");
-  await fleet.pushAll();
+  expect(await fleet.pushAll()).not.toMatch(/Stop/);
   expect(await fleet.push(["-dry-run"])).toMatchObject({ exitCode: 0 });
+});
+
+test("a removed client's machine returns under another name", SLOW, async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  await fleet.secure("remove", "app-1");
+  await fleet.secure("add-client", `-ssh=deploy@${CLIENT}`, "app-2");
+  expect((await fleet.push(["-yes"])).stderr).toContain("run rollcall secure push nodes/app-1");
+  await fleet.pushAll("nodes/app-1");
+  expect(await fleet.pushAll()).not.toMatch(/Stop/);
+  expect(fleet.at(CLIENT).agent.isUp).toBe(true);
+  expect(await fleet.push(["-dry-run"])).toMatchObject({ exitCode: 0 });
+});
+
+test("says how to go on if the quorum needs a server removed with -offline", SLOW, async () => {
+  await using fleet = await SimFleet.running([SERVERS[0], SERVERS[1]]);
+  await fleet.secure("remove", "-offline", "server-2");
+  const { stderr } = await fleet.push(["-yes", "-timeout=20s"]);
+  expect(stderr).toContain(`rollcall leave -http-addr=https://${SERVERS[1]}:8501`);
+  const token = await fleet.operator.readManagementToken();
+  await fleet.at(SERVERS[1]).agent.call("PUT /v1/agent/leave", undefined, token);
+  await fleet.pushAll();
 });
 
 test("ignores the agent and the token of the shell", async () => {

@@ -79,8 +79,12 @@ export async function planPush(
   const plan = { ...reading, datacenters: [], revokesSharedKeys: false };
   if (reading.refusals.length > 0) return plan;
 
-  const removals = await mapConcurrently(removed, async (former) => {
-    return { former, remains: await readRemains(push, former) };
+  const removals = await mapConcurrently(removed, async (former): Promise<Removal> => {
+    // The new files of a name that has returned to its machine replace the old secrets.
+    const isReplaced = reading.targets.some(
+      ({ machine, state }) => machine.name === former.name && former.keys.includes(state.keyId),
+    );
+    return { former, remains: isReplaced ? { kind: "gone" } : await readRemains(push, former) };
   });
   const involved = [...machines, ...removed, ...(restore ? [restore] : [])].map(
     ({ datacenter }) => datacenter,

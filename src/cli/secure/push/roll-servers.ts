@@ -1,5 +1,6 @@
 /** Changes the servers of one datacenter, one at a time. */
 import { Failure } from "../../base/command.ts";
+import { httpsUrlOf } from "../cluster-files.ts";
 import { changeMachine, onMachine, reconnect } from "./change-machine.ts";
 import { changesVersion, describeUnsafeStop, runningOf, type DatacenterPlan } from "./plan-push.ts";
 import { nextToRestart, type Stop } from "./quorum.ts";
@@ -19,11 +20,11 @@ export async function rollServers(push: Push, plan: DatacenterPlan, pushId: stri
   const pendingWith = (...actions: readonly string[]) =>
     [...pending].filter((target) => actions.includes(target.plan.action));
 
-  const guard = async (node: string, kind: Stop["kind"]): Promise<void> => {
+  const guard = async (node: string, kind: Stop["kind"], advice = ""): Promise<void> => {
     const mayLackCluster = isNew || group.servers.length === 0;
     if (mayLackCluster && (await group.observe()).voterCount === 0) return;
     const problem = await group.waitUntilSafe({ node, kind, running: [...running] });
-    if (problem !== undefined) throw new Failure(describeUnsafeStop(node, problem));
+    if (problem !== undefined) throw new Failure(describeUnsafeStop(node, problem) + advice);
   };
 
   const change = async (target: Target): Promise<void> => {
@@ -52,7 +53,10 @@ export async function rollServers(push: Push, plan: DatacenterPlan, pushId: stri
   for (const former of push.directory.record.removed) {
     if (former.role !== "server" || former.datacenter !== group.datacenter) continue;
     const isRunning = removals.find((one) => one.former === former)?.remains.kind === "running";
-    if (isRunning || members.get(former.node) === true) await guard(former.node, "stop");
+    if (isRunning || members.get(former.node) === true) {
+      const advice = `\n${former.node} is removed, but still runs. To make it give up its vote, run rollcall leave -http-addr=${httpsUrlOf(former.address)}. If the cluster has no leader, stop its agent instead.`;
+      await guard(former.node, "stop", advice);
+    }
     // The end of the push tries again, and reports a failure.
     if (!isRunning || (await retire(push, former, false)) !== undefined) continue;
     if ((await group.observe()).voterCount > 0) await prune(group, former.node);

@@ -131,7 +131,7 @@ test("a single server that an upgrade has left stopped can get another release",
   expect(await fleet.push(["-yes", "-release=release"])).toMatchObject({ exitCode: 1 });
   await fleet.writeRelease("repaired");
   expect((await fleet.push(["-yes", "-release=release"])).stderr).toContain("pass -force");
-  await fleet.pushAll("-release=release", "-force");
+  expect(await fleet.pushAll("-release=release", "-force")).toContain("without a backup");
 });
 
 test("a wiped server returns under its name", SLOW, async () => {

@@ -26,7 +26,9 @@ export async function saveBackup({ context, directory }: Push, group: ServerGrou
   const { leader, answering, hasLeader } = await group.observe();
   const source = leader || answering[0];
   if (source === undefined) {
-    if (context.flags.bool("force")) return;
+    if (context.flags.bool("force")) {
+      return stdout(`Upgrading ${datacenter} without a backup, because no server answers.\n`);
+    }
     throw new Failure(
       `An upgrade starts with a backup, but no server of ${datacenter} answers. To upgrade stopped servers without one, copy their data directories and pass -force.`,
     );

@@ -1,4 +1,4 @@
-/** The flag `-ssh` of the commands that add servers. */
+/** The `-ssh` flag of the commands that add servers. */
 import { Failure } from "../base/command.ts";
 import { flag, type CommandFlags } from "../base/flags.ts";
 import { checkSshDestination } from "./directory/index.ts";

@@ -36,6 +36,7 @@ export const singleServerPool: ServerPool = {
   askAgent: () => Promise.resolve([]),
   joinAgent: () => {},
   setDataAsideAtStart: () => Promise.resolve(),
+  hasSetDataAside: () => false,
   otherClusters: () => [],
   refusalAsOldOf: () => undefined,
   storedVersionOf: () => undefined,

@@ -63,6 +63,8 @@ type RaftView = Server["consensus"];
 
 export class ClusterIdentity {
   readonly others: OtherClusters;
+  /** Whether this start has set the Raft data aside. */
+  hasSetDataAside = false;
   readonly #options: ClusterIdentityOptions;
   readonly #devServers: DevServers;
   /** The other servers, by name. */
@@ -133,6 +135,7 @@ export class ClusterIdentity {
         "Set aside the data of the cluster that this server started by mistake. Writes that it accepted are only in that directory",
         { directory: await setRaftAside(platform, config.dataDir, stored) },
       );
+      this.hasSetDataAside = true;
       return stored.rejoin;
     }
     this.#own = stored;

@@ -111,6 +111,7 @@ export function serverPool(pools: Pools, config: RuntimeConfig): ServerPool {
     askAgent: (host, signal) => pools.askAgent(host, signal),
     joinAgent: (host) => void pools.joinAgent(host),
     setDataAsideAtStart: (host) => pools.identity.cluster.setDataAsideAtStart(host),
+    hasSetDataAside: () => pools.identity.cluster.hasSetDataAside,
     otherClusters: () => pools.otherClusters(),
     withdrawBootstrap: () => pools.withdrawBootstrap(),
     refusalAsOldOf: (nodeId) => pools.identity.oldServers.refusalOf(nodeId),

@@ -117,6 +117,8 @@ export class SimAgent implements AsyncDisposable {
   #checkStore: (() => void) | undefined;
   /** The last ID under which this server was a voter when its process ended. */
   #voterId: string | undefined;
+  /** Whether it has had Raft peers at such an end. */
+  #hadPeers = false;
   #isStarting = false;
   #startError: unknown;
   #httpPort = 8500;
@@ -233,6 +235,10 @@ export class SimAgent implements AsyncDisposable {
     this.#agent = agent;
     this.nodeId = agent.nodeId;
     this.#httpPort = agent.config.ports.http;
+    // Only a cluster without other members has counted its votes, and that cluster is gone.
+    if (!this.#hadPeers && this.lines.some((line) => line.includes("Set aside the data"))) {
+      this.#voterId = undefined;
+    }
     if (agent.nodeId !== this.#voterId || this.#consensus?.term !== 0) return;
     this.platform.clock.after(0, () => {
       throw new Violation(`the voter ${this.name} has started without its term`);
@@ -384,7 +390,9 @@ export class SimAgent implements AsyncDisposable {
   }
 
   #noteVoter(): void {
-    if (this.isUp && this.isVoter) this.#voterId = this.nodeId;
+    if (!this.isUp || !this.isVoter) return;
+    this.#voterId = this.nodeId;
+    this.#hadPeers ||= this.#consensus?.members.length !== 1;
   }
 
   #exited(lifetime: ProcessLifetime, message: string): void {

@@ -23,6 +23,8 @@ export interface ServerPool {
   joinAgent(host: string): void;
   /** Makes the next start set the Raft data aside, and join the agent on a host. */
   setDataAsideAtStart(host: string): Promise<void>;
+  /** Returns whether this start has done so, which proves that a cluster exists. */
+  hasSetDataAside(): boolean;
   /** Returns the servers of other clusters that this agent has met lately outside its pool. */
   otherClusters(): readonly KnownServer[];
   /** Removes the tag `bootstrap`, because a leader does not add a second server with that tag. */

@@ -245,6 +245,10 @@ export async function bootstrapCluster(
 ): Promise<Bootstrapper | undefined> {
   const expect = config.bootstrap ? 1 : config.bootstrapExpect;
   if (expect === 0 || (expect > 1 && config.isReadReplica)) return undefined;
+  if (pool.hasSetDataAside()) {
+    pool.withdrawBootstrap();
+    return undefined;
+  }
 
   const { startJoin, retryJoin } = config.gossip.lan;
   const hasJoinAddresses = startJoin.length + retryJoin.length > 0;

@@ -165,7 +165,8 @@ function createParts(setup: ServerSetup, isLeaving: () => boolean) {
     ? createPeeringContext(setup, { store, writes, ca })
     : undefined;
   const duties = { peering, writes, ca, verifier, backups };
-  const calls = { rpc, delegate, onServerAlive };
+  const routeTo = (name: string): string => `${datacenters.selectionIn(name)} ${rpc.closedCount}`;
+  const calls = { rpc, delegate, onServerAlive, routeTo };
   const leader: Leader = createLeader(setup, { ...duties, ...calls, store, quota, raft });
   const leaderLoop = leader.loop;
   const tokenCatchUp = createTokenCatchUp(setup, { state, raft, rpc, leader, delegate });

@@ -110,6 +110,8 @@ export class RpcPool implements AsyncDisposable {
   readonly #deltas: DeltaDecoder;
   #contactAt: number;
   #isClosed = false;
+  /** The number of connections that have closed so far. */
+  closedCount = 0;
 
   constructor(options: RpcPoolOptions) {
     this.#options = options;
@@ -307,6 +309,7 @@ export class RpcPool implements AsyncDisposable {
       onLost: () => onUnavailable?.(server),
       onRefused: (error) => onRefused?.(server.address, error),
       onClosed: () => {
+        this.closedCount += 1;
         if (this.#connections.peek(key)?.connection === connection) this.#connections.delete(key);
       },
     });

@@ -45,6 +45,8 @@ export interface LeaderContext {
   readonly delegate: Delegate;
   /** Calls the listener whenever a server of the datacenter becomes alive in the WAN pool. */
   readonly onServerAlive: (datacenter: string, listener: () => void) => Disposable;
+  /** Returns a text that stays the same while one process answers the calls to a datacenter. */
+  readonly routeTo: (datacenter: string) => string;
   /**
    * The certificate authority that the leader maintains. Undefined if the service mesh is disabled.
    */

@@ -74,3 +74,23 @@ test("after an interruption, another source is refused without a blocking query"
   };
   await expect(call()).rejects.toThrow(OtherSourceError);
 });
+
+test("asks for the identity again only when another process may have answered", async () => {
+  const store = new Store();
+  const apply = async (command: Command) => void store.apply(1, command);
+  let [source, route, askedCount] = [FIRST, "first", 0];
+  const delegate: Delegate = {
+    call(method, args) {
+      if (method === "Status.Identity") askedCount += 1;
+      return delegateOf(source).call(method, args);
+    },
+  };
+  const copy = sourceDelegate({ store, apply, delegate, routeTo: () => route }, "dc1");
+  const read = () => copy.call("Status.Leader", { Datacenter: "dc1" });
+  for (let count = 0; count < 3; count += 1) await read();
+  expect(askedCount).toBe(1);
+
+  [source, route] = [EMPTY, "second"];
+  await expect(read()).rejects.toThrow(OtherSourceError);
+  await expect(read()).rejects.toThrow(OtherSourceError);
+});

@@ -3,7 +3,8 @@
  * data is another cluster under the same name, and following it would destroy the last copy.
  *
  * The source names its identity, and this datacenter stores it in its system metadata.
- * Each reply of the source is used only if the source still has that identity afterward.
+ * A reply is used only if the source still has that identity afterward, or if it comes from the
+ * process that has last confirmed it. That saves a round trip between the datacenters.
  */
 import { reasonOf, RollcallError } from "../../errors/index.ts";
 import {
@@ -20,6 +21,11 @@ import { systemMetadataCommand, type Store } from "../state/index.ts";
 interface Writer {
   readonly store: Store;
   readonly apply: (command: Command) => Promise<void>;
+}
+interface Caller {
+  readonly delegate: Delegate;
+  /** Without it, every reply needs a confirmation. See `LeaderContext`. */
+  readonly routeTo?: (datacenter: string) => string;
 }
 type CallOptions = Parameters<Delegate["call"]>[2];
 
@@ -59,11 +65,19 @@ export async function ownIdentity(
  * Its calls throw `OtherSourceError` if another cluster has responded.
  */
 export function sourceDelegate(
-  { store, apply, delegate }: Writer & { readonly delegate: Delegate },
+  { store, apply, delegate, routeTo }: Writer & Caller,
   source: string,
 ): Delegate {
   const key = SYSTEM_METADATA.sourcePrefix + source;
+  /** The stored identity, and the route on which the source has confirmed it. */
+  let confirmed: Readonly<{ stored: string; route: string }> | undefined;
+  const isConfirmed = (): boolean =>
+    confirmed !== undefined &&
+    confirmed.route === routeTo?.(source) &&
+    confirmed.stored === store.view().systemMetadata(key);
   const verify = async (options: CallOptions): Promise<void> => {
+    confirmed = undefined;
+    const route = routeTo?.(source);
     const identity = await readIdentity(delegate, source, options);
     const stored = store.view().systemMetadata(key);
     const known = stored === undefined ? identity : (JSON.parse(stored) as SourceIdentity);
@@ -74,6 +88,9 @@ export function sourceDelegate(
     const { TrustDomain } = identity;
     const next = JSON.stringify({ ClusterID, FirstClusterID, Epoch, TrustDomain });
     if (next !== stored) await apply(systemMetadataCommand(key, next));
+    // A source without a cluster ID is known only once it has a trust domain.
+    const isKnown = identity.ClusterID !== "" || TrustDomain !== "";
+    if (route !== undefined && isKnown) confirmed = { stored: next, route };
   };
   let hasFailed = false;
   return {
@@ -83,7 +100,7 @@ export function sourceDelegate(
         if (hasFailed) await verify(options);
         hasFailed = false;
         const reply = await delegate.call(method, args, options);
-        await verify(options);
+        if (!isConfirmed()) await verify(options);
         return reply;
       } catch (error) {
         hasFailed = true;

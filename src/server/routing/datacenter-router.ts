@@ -98,12 +98,19 @@ export class DatacenterRouter implements Disposable {
   }
 
   /** Returns the server to call in a datacenter; undefined if none is alive. */
-  serverIn(datacenter: string): RemoteServer | undefined {
+  serverIn(datacenter: string): KnownServer | undefined {
     const alive = this.#byName().get(datacenter)?.alive ?? [];
     // Clients can send any datacenter name. Returning here keeps invented names from growing
     // `#offsets` without a bound.
     if (alive.length === 0) return undefined;
     return alive[this.#offsetOf(datacenter) % alive.length];
+  }
+
+  /** Returns a text that changes whenever calls to a datacenter go to another server or cluster. */
+  selectionIn(datacenter: string): string {
+    const server = this.serverIn(datacenter);
+    const { id, address, tags } = server ?? {};
+    return [this.#offsets.get(datacenter), id, address, tags?.ClusterID, tags?.Epoch].join();
   }
 
   aliveCount(datacenter: string): number {

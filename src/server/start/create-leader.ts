@@ -25,6 +25,7 @@ interface LeaderOptions {
   /** Handles calls for all datacenters. */
   readonly delegate: Delegate;
   readonly onServerAlive: Wan["datacenters"]["onServerAlive"];
+  readonly routeTo: (datacenter: string) => string;
   readonly ca: MaintainedCa | undefined;
   readonly peering: Pick<PeeringParts, "lead"> | undefined;
   readonly verifier: Verifier;

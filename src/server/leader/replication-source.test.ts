@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { RollcallError } from "../../errors/index.ts";
 import type { Command } from "../../model/index.ts";
-import type { Delegate } from "../../rpc/index.ts";
+import { DEFAULT_QUERY, type Delegate } from "../../rpc/index.ts";
 import { Store } from "../state/index.ts";
 import { OtherSourceError, sourceDelegate } from "./replication-source.ts";
 
@@ -17,7 +17,8 @@ const RESTORED: Source = ["b", "a", `${LATE}r`, "x"];
 
 const delegateOf = ([ClusterID, FirstClusterID, Epoch, TrustDomain]: Source): Delegate => ({
   async call(method) {
-    if (method !== "Status.Identity") return { value: { TrustDomain } } as never;
+    if (method !== "Status.Identity")
+      return { value: { TrustDomain }, meta: { Index: 5 } } as never;
     if (ClusterID !== "") return { ClusterID, FirstClusterID, Epoch, TrustDomain } as never;
     throw new RollcallError("request/refused", `rpc: can't find method ${method}`);
   },
@@ -89,6 +90,12 @@ test("asks for the identity again only when another process may have answered", 
   const read = () => copy.call("Status.Leader", { Datacenter: "dc1" });
   for (let count = 0; count < 3; count += 1) await read();
   expect(askedCount).toBe(1);
+
+  source = EMPTY;
+  const blocking = { ...DEFAULT_QUERY, MinQueryIndex: 6 };
+  await expect(copy.call("ConnectCA.Roots", blocking)).rejects.toThrow(OtherSourceError);
+  source = FIRST;
+  await read();
 
   [source, route] = [EMPTY, "second"];
   await expect(read()).rejects.toThrow(OtherSourceError);

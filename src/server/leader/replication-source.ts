@@ -100,7 +100,7 @@ export function sourceDelegate(
         if (hasFailed) await verify(options);
         hasFailed = false;
         const reply = await delegate.call(method, args, options);
-        if (!isConfirmed()) await verify(options);
+        if (!isConfirmed() || hasLowerIndex(args, reply)) await verify(options);
         return reply;
       } catch (error) {
         hasFailed = true;
@@ -108,6 +108,16 @@ export function sourceDelegate(
       }
     },
   };
+}
+
+/**
+ * Returns whether a query has gone back in time. The confirmed server may have forwarded it to a
+ * former leader that has lost its data.
+ */
+function hasLowerIndex(args: unknown, reply: unknown): boolean {
+  const { MinQueryIndex = 0 } = args as { readonly MinQueryIndex?: number };
+  const { meta } = (reply ?? {}) as { readonly meta?: { readonly Index: number } };
+  return meta !== undefined && meta.Index < MinQueryIndex;
 }
 
 /** Returns whether a source is the known cluster, or has continued its data. */

@@ -17,7 +17,6 @@ const HARMLESS_SIGNALS = [
   "SIGPROF",
   "SIGPWR",
   "SIGURG",
-  "SIGUSR2",
   "SIGVTALRM",
   "SIGWINCH",
   "SIGXCPU",
@@ -76,6 +75,8 @@ export function testNodeDefaults(getProgram: () => string): void {
     for (const signal of HARMLESS_SIGNALS) {
       for (const { child } of [agent.program, watch]) child.kill(signal);
     }
+    // It would stop an agent, for a restart.
+    watch.child.kill("SIGUSR2");
     await waitFor(agent, "[G] 'consul.runtime.alloc_bytes': ");
     await run([program, "kv", "put", httpAddr, "a", "b"]);
     await waitFor(watch, '"Key":"a"');

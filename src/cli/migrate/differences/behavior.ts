@@ -535,6 +535,13 @@ export const AGENTS: Rows = {
     reason: "A lock must survive an agent restart, and its 20-second lock delay keeps others out",
     noDetector: EVERYWHERE,
   },
+  "restart-signal": {
+    subject: "An agent receives SIGUSR2",
+    consul: "The signal has no effect",
+    rollcall: "The agent stops without leaving the cluster",
+    reason: "A restart must keep a client's services, sessions and locks",
+    noDetector: EVERYWHERE,
+  },
   "restarted-checks": {
     subject: "Checks after an agent restart",
     consul:

@@ -95,6 +95,7 @@ export const EXTRA_REQUESTS: ReadonlyArray<
 export const TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
   "GET /v1/agent/metrics/stream",
   // These need ACLs.
+  "GET /v1/agent/cluster",
   "GET /v1/usage/token/{id}",
   "GET /v1/usage/policy/{id}",
   "GET /v1/internal/federation-state/{datacenter}",

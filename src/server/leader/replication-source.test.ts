@@ -17,8 +17,9 @@ const RESTORED: Source = ["b", "a", `${LATE}r`, "x"];
 
 const delegateOf = ([ClusterID, FirstClusterID, Epoch, TrustDomain]: Source): Delegate => ({
   async call(method) {
-    if (method !== "Status.Identity")
+    if (method !== "Status.Identity") {
       return { value: { TrustDomain }, meta: { Index: 5 } } as never;
+    }
     if (ClusterID !== "") return { ClusterID, FirstClusterID, Epoch, TrustDomain } as never;
     throw new RollcallError("request/refused", `rpc: can't find method ${method}`);
   },

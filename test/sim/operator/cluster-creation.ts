@@ -7,8 +7,7 @@
  * 3. No server drops a key that it has applied, unless it had bootstrapped alone.
  * 4. No server denies the first key, unless an empty cluster was created after that key.
  * 5. After the loss of all servers, one restore brings that key back.
- * 6. After a restore onto new addresses, old servers that boot keep their data, and change neither the
- *    new cluster nor the answers of a client.
+ * 6. Old servers that boot after a restore keep their data, and affect no server or client.
  */
 import { Violation } from "../../../src/agent/simulation/violation.testkit.ts";
 import type { SimAgent } from "../../../src/agent/simulation/world.testkit.ts";

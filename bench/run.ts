@@ -1,27 +1,25 @@
 /**
- * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about an
- * hour. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its chart, and
- * the figures of docs/deploy/sizing.md from that file.
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 100
+ * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its charts,
+ * and the figures of docs/deploy/sizing.md from that file.
  *
  *     CONSUL_1_16=/path/to/consul npx node bench/run.ts [WORKLOAD…]
  *
- * With names of workloads (bench/workloads/), it replaces only their samples. By default it runs
- * all but `fleet`, `large-fleet` and `growth`, which take long, `small` and `scale-out`, which need
- * permission to create control groups, and `wan`, which needs root, perl and /dev/net/tun.
- * The options:
+ * With names of workloads (bench/workloads/), it replaces only their samples. The options:
  *
- * - `--rounds N`: default 5, and 3 for long workloads. The pages call fewer rounds a trial.
+ * - `--headline`: measures only the ten rows that begin the page, which takes about 15 minutes. It
+ *   prints them, and saves them only with `--output`.
+ * - `--rows ID,ID`: measures only these rows, and also saves them only with `--output`.
+ * - `--rounds N`: default 3, or that of the workload. The pages call fewer rounds a trial.
  * - `--program PATH`: the executable of Rollcall. The default is dist/rollcall.
- * - `--previous PATH`: the executable of an earlier release, as one more product, so that small
- *   losses cannot add up unnoticed.
- * - `--rows ID,ID`: measures only these rows of `server`, `cluster` and `wan`, for a trial.
  * - `--set NAME=VALUE`: changes a size, a rate or a duration in the `settings` of a workload.
  * - `--without NAME`: omits consul, etcd or bare.
  * - `--output DIRECTORY`: reads and writes the results there, instead of in the checkout.
  * - `--pages`: only generates the pages.
  *
  * Needs Linux, wrk and dnsperf. The data directories are in TMPDIR, or else in /var/tmp, which must
- * be on a disk.
+ * be on a disk. `small` and `scale-out` need permission to create control groups, and `wan` needs
+ * root, perl and /dev/net/tun.
  */
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -44,7 +42,7 @@ import type { Product, ProductName, Settings, Workload } from "./harness/workloa
 import { chart } from "./pages/chart.ts";
 import { FULL_ROUNDS, trialWarning } from "./pages/comparison.ts";
 import { growthChart } from "./pages/growth-chart.ts";
-import { resultsPage } from "./pages/results-page.ts";
+import { HEADLINE_ROWS, headlineTable, resultsPage } from "./pages/results-page.ts";
 import { scaleOutChart } from "./pages/scale-out.ts";
 import { sizingPage } from "./pages/sizing-page.ts";
 import { WORKLOADS } from "./workloads/index.ts";
@@ -55,19 +53,23 @@ const { values: options, positionals: selected } = parseArgs({
   options: {
     rounds: { type: "string" },
     program: { type: "string", default: inCheckout("dist/rollcall") },
-    previous: { type: "string" },
+    headline: { type: "boolean" },
     rows: { type: "string" },
     set: { type: "string", multiple: true, default: [] },
     without: { type: "string", multiple: true, default: [] },
-    output: { type: "string", default: inCheckout("") },
+    output: { type: "string" },
     pages: { type: "boolean" },
   },
 });
 const RESULTS = "bench/results.json";
+const rowIds = options.headline ? Object.keys(HEADLINE_ROWS) : options.rows?.split(",");
+/** Some rows of a workload must not replace all of its published ones. */
+const output = options.output ?? (rowIds === undefined ? inCheckout("") : undefined);
 
 function write(path: string, text: string) {
-  mkdirSync(dirname(join(options.output, path)), { recursive: true });
-  writeFileSync(join(options.output, path), text);
+  if (output === undefined) return;
+  mkdirSync(dirname(join(output, path)), { recursive: true });
+  writeFileSync(join(output, path), text);
 }
 
 function writePages(results: Results) {
@@ -83,7 +85,8 @@ function writePages(results: Results) {
 }
 
 function readResults(): Results {
-  const file = join(options.output, RESULTS);
+  if (output === undefined) return {};
+  const file = join(output, RESULTS);
   return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : {};
 }
 
@@ -105,12 +108,11 @@ const findConsul = () =>
 function findProducts() {
   const finders: [ProductName, () => Command][] = [
     ["rollcall", () => [resolve(options.program)]],
-    ["previous", () => [resolve(required(options.previous, "--previous"))]],
     ["consul", () => [resolve(findConsul())]],
     ["etcd", () => [join(outputOf("bash", "scripts/test/peers.sh", "etcd"), "etcd")]],
     ["bare", () => [nodeProgram(HOST), inCheckout("bench/harness/bare-agent.mjs")]],
   ];
-  const omitted = options.previous ? options.without : [...options.without, "previous"];
+  const omitted = options.headline ? [...options.without, "etcd", "bare"] : options.without;
   return finders
     .filter(([name]) => !omitted.includes(name))
     .map(([name, find]) => {
@@ -178,7 +180,6 @@ async function runWorkload(
   const [directory, samplesFile] = [join(parent, "data"), join(parent, "samples")];
   mkdirSync(directory);
   writeFileSync(samplesFile, "");
-  const rowIds = options.rows?.split(",");
   const task = JSON.stringify({ name, products, rounds, directory, settings, rowIds, samplesFile });
   const [program, ...args] = nonEmpty([
     ...findIsolation(),
@@ -213,6 +214,7 @@ async function runWorkload(
     rounds,
     fullRounds,
     settings,
+    rowIds,
     seconds,
     otherCores,
     error: undefined,
@@ -260,7 +262,8 @@ async function measure() {
   };
   const results = readResults();
   for (const workload of WORKLOADS) {
-    if (selected.length > 0 ? !selected.includes(workload.name) : workload.isOptional) continue;
+    if (selected.length > 0 && !selected.includes(workload.name)) continue;
+    if (selected.length === 0 && rowIds?.some((id) => id in workload.rows) === false) continue;
     const entry = await runWorkload(workload, products, run);
     results[workload.name] = entry;
     write(RESULTS, formatJson(results));
@@ -272,6 +275,7 @@ async function measure() {
     const warning = trialWarning([entry]);
     if (warning !== undefined) process.stdout.write(`${warning}\n`);
   }
+  if (options.headline) process.stdout.write(`${headlineTable(results)}\n`);
 }
 
 if (!options.pages) await measure();

@@ -23,7 +23,6 @@ export interface ClientProfile {
   readonly pingSeconds: number | undefined;
 }
 
-/** The agents of this release and of the previous one send the same calls for this workload. */
 const ROLLCALL: ClientProfile = {
   watch: "feed",
   syncSeconds: (count) => 90 * syncScale(count),
@@ -38,7 +37,6 @@ const ROLLCALL: ClientProfile = {
 
 export const CLIENT_PROFILES: Partial<Record<ProductName, ClientProfile>> = {
   rollcall: ROLLCALL,
-  previous: ROLLCALL,
   consul: {
     watch: "subscribe",
     syncSeconds: (count) => 60 + 30 * syncScale(count),

@@ -25,7 +25,7 @@ export const DEFAULT_SETTINGS = {
    */
   replacements: 10,
   warmUpSeconds: 60,
-  steadySeconds: 120,
+  steadySeconds: 60,
   /** A change that has not reached all watchers after this time fails the round. */
   limitSeconds: 120,
   /** The setting that Consul recommends for production. */

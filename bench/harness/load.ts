@@ -17,8 +17,6 @@ type WrkReport = Record<"count" | "errors" | "seconds" | "bytes" | "p50Ms" | "p9
 /** One sample of a case. Its other fields are saved as details. */
 interface Measurement {
   readonly value: number;
-  /** The values that the same load yields for other rows, by the ID of the row. */
-  readonly otherRows?: Readonly<Record<string, number>>;
 }
 
 /** A row that `measureInTurns` can measure. */
@@ -92,12 +90,12 @@ export async function loadDns({ address, cluster }: Agent, question: string, sec
  * @param cases the cases, by the ID of their row
  */
 export async function measureInTurns(
-  { rowIds, record, fail }: Context,
+  { measuresAny, record, fail }: Context,
   clusters: readonly Cluster[],
   cases: Readonly<Record<string, Case>>,
 ) {
   const turns = Object.entries(cases)
-    .filter(([id]) => rowIds?.includes(id) !== false)
+    .filter(([id]) => measuresAny([id]))
     .flatMap(([id, { measure, without = [] }]) =>
       clusters
         .filter(({ product }) => !without.includes(product.name))
@@ -114,10 +112,7 @@ export async function measureInTurns(
         repeatedAfter: message,
       }))
       .then(
-        ({ value, otherRows = {}, ...details }) => {
-          record(id, name, value, details);
-          for (const [other, figure] of Object.entries(otherRows)) record(other, name, figure);
-        },
+        ({ value, ...details }) => record(id, name, value, details),
         (error) => fail(id, name, error),
       );
   }

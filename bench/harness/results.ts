@@ -45,6 +45,8 @@ export interface Entry {
   readonly rounds: number;
   readonly fullRounds?: number;
   readonly settings: Settings | undefined;
+  /** The selected rows, if not all were measured. */
+  readonly rowIds?: readonly string[] | undefined;
   readonly seconds: number;
   /** The mean number of cores that other programs or virtual machines used meanwhile. */
   readonly otherCores: number;

@@ -17,11 +17,21 @@ interface Argument extends Task {
 }
 
 const { name, samplesFile, ...task }: Argument = JSON.parse(required(process.argv[2], "the task"));
-const round = (_: string, value: unknown) =>
+const workload = required(
+  WORKLOADS.find((one) => one.name === name),
+  `the workload ${name}`,
+);
+const shorten = (_: string, value: unknown) =>
   typeof value === "number" ? Number(value.toPrecision(5)) : value;
 
+const measuresAny: Context["measuresAny"] = (rows, round = 1) =>
+  rows.some(
+    (row) => task.rowIds?.includes(row) !== false && (round === 1 || !workload.rows[row]?.isLong),
+  );
+
 function save(sample: SavedSample) {
-  const line = `${JSON.stringify(sample, round)}\n`;
+  if (sample.row !== undefined && !measuresAny([sample.row])) return;
+  const line = `${JSON.stringify(sample, shorten)}\n`;
   appendFileSync(samplesFile, line);
   process.stderr.write(line);
 }
@@ -37,8 +47,7 @@ function record(row: string, product: ProductName, value: number, details = {}) 
 const inOrder: Context["inOrder"] = (round, list) => (round % 2 === 1 ? list : list.toReversed());
 
 try {
-  const workload = WORKLOADS.find((one) => one.name === name);
-  await required(workload, `the workload ${name}`).run({ ...task, inOrder, record, fail });
+  await workload.run({ ...task, inOrder, measuresAny, record, fail });
 } catch (error) {
   console.error(error);
   save({ error: messageOf(error) });

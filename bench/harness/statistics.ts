@@ -10,3 +10,6 @@ export function median(values: readonly number[]) {
 }
 
 export const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
+
+/** Returns the position of the median; of the lower one, if two values are in the middle. */
+export const indexOfMedian = (values: readonly number[]) => values.indexOf(percentile(values, 50));

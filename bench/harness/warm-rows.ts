@@ -12,7 +12,7 @@ export const warmRowsOf = (rows: Readonly<Record<string, Row>>): Record<string, 
   Object.fromEntries(
     Object.entries(rows).map(([id, row]) => [
       id + WARM_SUFFIX,
-      { ...row, title: `${row.title}, warm` },
+      { ...row, title: `${row.title}, warm`, isLong: true },
     ]),
   );
 

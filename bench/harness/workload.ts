@@ -1,8 +1,8 @@
 /** The contract between the benchmark and a workload. */
 import type { Command } from "./processes.ts";
 
-/** "previous" is an earlier release of Rollcall, and "bare" is bare-agent.mjs. */
-export type ProductName = "rollcall" | "previous" | "consul" | "etcd" | "bare";
+/** "bare" is bare-agent.mjs. */
+export type ProductName = "rollcall" | "consul" | "etcd" | "bare";
 
 /** A program that the benchmark measures. */
 export interface Product {
@@ -18,8 +18,8 @@ export interface Row {
   readonly title: string;
   readonly unit: string;
   readonly better: "higher" | "lower";
-  /** If true, the page has the row only if the results have it. */
-  readonly isOptional?: boolean;
+  /** If true, the row takes so long that only the first round measures it. */
+  readonly isLong?: boolean;
   /**
    * Makes the figure this percentile of the `latenciesMs` of all rounds together, instead of the
    * median of the rounds. One round has too few samples for a high percentile.
@@ -35,7 +35,7 @@ export interface Task<S = Settings> {
   /** An empty directory for the data and the logs of the products. */
   readonly directory: string;
   readonly settings: S;
-  /** The rows that `--rows` has selected. */
+  /** The rows that `--rows` or `--headline` has selected. */
   readonly rowIds: readonly string[] | undefined;
 }
 
@@ -43,6 +43,8 @@ export interface Task<S = Settings> {
 export interface Context<S = Settings> extends Task<S> {
   /** Reverses the list in every second round, so that no product is always the first. */
   readonly inOrder: <T>(round: number, list: readonly T[]) => readonly T[];
+  /** Returns whether this round measures any of the rows. Samples of others are not saved. */
+  readonly measuresAny: (rows: readonly string[], round?: number) => boolean;
   /** Saves a sample. `details` are further figures for results.json. */
   readonly record: (row: string, product: ProductName, value: number, details?: object) => void;
   /** Saves an error in place of a sample. */
@@ -53,15 +55,13 @@ export interface Context<S = Settings> extends Task<S> {
 export interface Workload<S = Settings> {
   readonly name: string;
   /** The unit of each row, by the ID of the row. */
-  readonly rows: Readonly<Record<string, Pick<Row, "unit">>>;
+  readonly rows: Readonly<Record<string, Pick<Row, "unit" | "isLong">>>;
   /** The products that it measures besides Rollcall and Consul. */
   readonly compares?: readonly ProductName[];
   /** The time after which it counts as failed. */
   readonly limitSeconds: number;
-  /** Its number of rounds, if that is not 5. */
+  /** Its number of rounds, if that is not 3. It is odd, so that one round has the median. */
   readonly fullRounds?: number;
-  /** If true, it runs only if it is named, and the page has only the rows that were measured. */
-  readonly isOptional?: boolean;
   /** The defaults of its settings. */
   readonly settings?: S;
   /** Calls `record` or `fail` once for each row, product and round. */

@@ -1,10 +1,10 @@
 /** Reduces the samples of results.json to the figures that the pages show. */
 import { figuresOf, samplesOf, type Entry, type Results, type Sample } from "../harness/results.ts";
-import { median, percentile, sum } from "../harness/statistics.ts";
+import { indexOfMedian, percentile, sum } from "../harness/statistics.ts";
 import type { Row } from "../harness/workload.ts";
 import { COMPARISONS } from "../workloads/index.ts";
 
-export const FULL_ROUNDS = 5;
+export const FULL_ROUNDS = 3;
 /** The noise of a ratio. */
 export const LEVEL = { from: 0.95, to: 1.05 };
 /** More load from other programs makes a run a trial. */
@@ -39,19 +39,18 @@ export function trialWarning(entries: readonly Entry[]) {
   return reasons.length === 0 ? undefined : `Only a trial: ${reasons.join(", and ")}.`;
 }
 
-/** Returns the median, lowest and highest ratio of the rounds; above 1 if `ours` is better. */
-function ratioOf(
+/** Returns the ratio of a field in each round; above 1 if `ours` is better. */
+function ratiosOf(
   ours: readonly Sample[] | undefined,
   theirs: readonly Sample[] | undefined,
   field: string,
   better: Row["better"],
 ) {
-  const [ourFigures, theirFigures] = [figuresOf(ours, field), figuresOf(theirs, field)];
-  if (ourFigures.length === 0 || theirFigures.length === 0) return undefined;
-  const ratios = ourFigures.map(
+  const theirFigures = figuresOf(theirs, field);
+  if (theirFigures.length === 0) return [];
+  return figuresOf(ours, field).map(
     (figure, i) => (figure / (theirFigures[i] ?? NaN)) ** (better === "higher" ? 1 : -1),
   );
-  return { median: median(ratios), lowest: Math.min(...ratios), highest: Math.max(...ratios) };
 }
 
 /** The figures of one row of the page. */
@@ -64,34 +63,36 @@ export interface ComparedWorkload {
   readonly rows: readonly ComparedRow[];
 }
 
-function compareRow(entry: Entry, id: string, { title, unit, better, pooledPercentile }: Row) {
+/** Takes all figures from one round: the one with the median ratio to Consul. */
+function compareRow(entry: Entry, id: string, row: Row) {
+  const { title, unit, better, pooledPercentile, isLong } = row;
+  const rounds = isLong ? 1 : entry.rounds;
   // Each product is in one of the two.
   const samples: Record<string, Sample[]> = {};
   const failures: Record<string, string> = {};
   for (const [product, list] of samplesOf(entry.rows[id])) {
-    const failure =
-      list.find(({ error }) => error)?.error ??
-      (list.length < entry.rounds ? entry.error : undefined);
-    if (failure === undefined && list.length === entry.rounds) samples[product] = list;
-    else failures[product] = failure ?? "samples are missing";
+    const failure = list.find(({ error }) => error)?.error;
+    if (failure === undefined && list.length >= rounds) samples[product] = list;
+    else failures[product] = failure ?? entry.error ?? "samples are missing";
   }
   if (samples.rollcall === undefined) {
     failures.rollcall ??= entry.error ?? "no samples";
   }
-  const { rollcall, consul, bare, previous } = samples;
-  const valueOf = (list: readonly Sample[]) =>
+
+  const { rollcall, consul, bare } = samples;
+  const ratios = ratiosOf(rollcall, consul, "value", better);
+  const round = Math.max(
+    0,
+    indexOfMedian(ratios.length > 0 ? ratios : figuresOf(rollcall, "value")),
+  );
+  const valueOf = (list: readonly Sample[] = []) =>
     pooledPercentile === undefined
-      ? median(figuresOf(list, "value"))
+      ? (list[round]?.value ?? NaN)
       : percentile(
           list.flatMap(({ latenciesMs = [] }) => latenciesMs),
           pooledPercentile,
         );
-  /** For a pooled row, the ratio of all rounds replaces the median, and the range stays. */
-  const ratioTo = (theirs: readonly Sample[] | undefined) => {
-    const ratio = ratioOf(rollcall, theirs, "value", better);
-    if (pooledPercentile === undefined || !ratio || !rollcall || !theirs) return ratio;
-    return { ...ratio, median: valueOf(theirs) / valueOf(rollcall) };
-  };
+  const median = (valueOf(rollcall) / valueOf(consul)) ** (better === "higher" ? 1 : -1);
 
   return {
     id,
@@ -107,14 +108,16 @@ function compareRow(entry: Entry, id: string, { title, unit, better, pooledPerce
     values: Object.fromEntries(
       Object.entries(samples).map(([product, list]) => [product, valueOf(list)]),
     ),
-    privateMB: [rollcall, consul].map((list) => figuresOf(list, "privateMB")),
-    privateRatio: ratioOf(rollcall, consul, "privateMB", "lower")?.median,
-    ratio: ratioTo(consul),
-    cpuRatio: ratioOf(rollcall, consul, "cpuUs", "lower")?.median,
-    p99Ratio: ratioOf(rollcall, consul, "p99Ms", "lower")?.median,
-    sizeRatio: ratioOf(rollcall, consul, "bytes", "higher")?.median,
-    previousRatio: ratioTo(previous)?.median,
-    share: ratioOf(rollcall, bare, "value", better)?.median,
+    privateMB: [rollcall, consul].map((list) => figuresOf(list, "privateMB")[round] ?? NaN),
+    privateRatio: ratiosOf(rollcall, consul, "privateMB", "lower")[round],
+    ratio:
+      ratios.length === 0
+        ? undefined
+        : { median, lowest: Math.min(...ratios), highest: Math.max(...ratios) },
+    cpuRatio: ratiosOf(rollcall, consul, "cpuUs", "lower")[round],
+    p99Ratio: ratiosOf(rollcall, consul, "p99Ms", "lower")[round],
+    sizeRatio: ratiosOf(rollcall, consul, "bytes", "higher")[round],
+    share: ratiosOf(rollcall, bare, "value", better)[round],
   };
 }
 
@@ -124,17 +127,13 @@ function compareRow(entry: Entry, id: string, { title, unit, better, pooledPerce
  */
 export const compare = (results: Results): ComparedWorkload[] =>
   COMPARISONS.flatMap((workload) => {
-    const { name, title, rows, isOptional } = workload;
-    const entry = results[name];
-    const isShown = ([id, row]: [string, Row]) =>
-      !(row.isOptional ?? isOptional) ||
-      entry?.error !== undefined ||
-      entry?.rows[id] !== undefined;
-    const shown = Object.entries(rows).filter(isShown);
-    if (entry === undefined || shown.length === 0) return [];
+    const entry = results[workload.name];
+    if (entry === undefined) return [];
     return {
-      title,
+      title: workload.title,
       description: workload.describe(entry.settings),
-      rows: shown.map(([id, row]) => compareRow(entry, id, row)),
+      rows: Object.entries(workload.rows)
+        .filter(([id]) => entry.rowIds?.includes(id) !== false)
+        .map(([id, row]) => compareRow(entry, id, row)),
     };
   });

@@ -2,11 +2,10 @@
  * Generates the chart of the workload "growth": a panel for each figure, with a line for each
  * product. Both axes are logarithmic, so growth in proportion to the data is a straight line.
  */
-import { figuresOf, type Entry } from "../harness/results.ts";
-import { median } from "../harness/statistics.ts";
+import { type Entry } from "../harness/results.ts";
 import { FIGURES, KEY_COUNTS, rowIdOf } from "../workloads/growth.ts";
 import { svgDocument, text } from "./chart.ts";
-import { formatNumber, trialWarning } from "./comparison.ts";
+import { compare, formatNumber, trialWarning } from "./comparison.ts";
 
 const COLUMNS = 3;
 const PANEL = { width: 286, height: 200 };
@@ -21,13 +20,12 @@ const xOf = (sizeNumber: number) => PLOT.left + (PLOT.width * sizeNumber) / (KEY
 
 /** Returns the elements of one figure. A size that has failed or was not measured has no point. */
 function panelOf(entry: Entry, figure: string) {
+  const rows = compare({ growth: entry }).flatMap((group) => group.rows);
   const lines = PRODUCTS.map(({ name, style }) => ({
     style,
     points: KEY_COUNTS.flatMap((keyCount, at) => {
-      const values = figuresOf(entry.rows[rowIdOf(figure, keyCount)]?.[name], "value");
-      return values.length < entry.rounds
-        ? []
-        : { x: xOf(at), exponent: Math.log10(median(values)) };
+      const value = rows.find(({ id }) => id === rowIdOf(figure, keyCount))?.values[name];
+      return value === undefined ? [] : { x: xOf(at), exponent: Math.log10(value) };
     }),
   }));
 

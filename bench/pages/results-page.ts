@@ -2,7 +2,7 @@
 import { SAME_TIME_AGENTS_MAX } from "../fleet/settings.ts";
 import { SAMPLE_SECONDS, WARM_UP_SECONDS } from "../harness/load.ts";
 import type { Entry, Results, Run } from "../harness/results.ts";
-import { median, sum } from "../harness/statistics.ts";
+import { sum } from "../harness/statistics.ts";
 import {
   compare,
   formatNumber,
@@ -20,7 +20,6 @@ import { scaleOutSection } from "./scale-out.ts";
 
 const NAMES: Record<string, string> = {
   rollcall: "Rollcall",
-  previous: "the earlier release",
   consul: "Consul",
   etcd: "etcd",
   bare: "the bare Node server",
@@ -32,7 +31,7 @@ const SIZE_FACTOR_MAX = 1.25;
  * The rows that begin the page, by their IDs, with titles that need no context. They are chosen by
  * what a typical cluster does all day, whatever their results are.
  */
-const KEY_ROWS: Readonly<Record<string, string>> = {
+export const HEADLINE_ROWS: Readonly<Record<string, string>> = {
   "mix-cpu": "CPU of a small, newly started cluster under everyday load",
   "mix-server-memory": "Memory of one of its servers",
   "mix-client-memory": "Memory of one of its client agents",
@@ -56,9 +55,10 @@ function valueOf({ values, failures }: ComparedRow, product: string) {
   return value === undefined ? "" : formatNumber(value);
 }
 
-/** Returns the table of the key rows that have been measured. */
-function keyTable(rows: readonly ComparedRow[]) {
-  const lines = Object.entries(KEY_ROWS).flatMap(([id, title]) => {
+/** Returns the table of the headline rows that have been measured. */
+export function headlineTable(results: Results) {
+  const rows = compare(results).flatMap((group) => group.rows);
+  const lines = Object.entries(HEADLINE_ROWS).flatMap(([id, title]) => {
     const row = rows.find((one) => one.id === id);
     if (row === undefined) return [];
     const values = [valueOf(row, "rollcall"), valueOf(row, "consul")];
@@ -85,7 +85,7 @@ function cellsOf(row: ComparedRow) {
 /** Returns the row that follows a row of resident memory; none for other rows. */
 function privateRowsOf({ privateMB, privateRatio, unit }: ComparedRow) {
   if (privateRatio === undefined) return [];
-  const values = privateMB.map((figures) => formatNumber(median(figures)));
+  const values = privateMB.map(formatNumber);
   return [["… of which private", marked(privateRatio), "", "", "", ...values, "", unit]];
 }
 
@@ -113,18 +113,6 @@ const GROWTH_SECTION = `## Growing data
 ![The table's "Growing data" rows as line charts](../docs/drawings/growth.svg)
 
 `;
-
-/** Returns the section that compares with an earlier release; "" if the run had none. */
-function previousSection(groups: readonly ComparedWorkload[]) {
-  const rows = groups.flatMap(({ title: workload, rows }) =>
-    rows
-      .filter(({ previousRatio }) => previousRatio !== undefined)
-      .map(({ title, previousRatio }) => [`${workload}: ${title}`, marked(previousRatio)]),
-  );
-  if (rows.length === 0) return "";
-  const text = markdownTable([["Workload", "Ratio to the earlier release"], ...rows]);
-  return `## Compared with an earlier release\n\nSee [Method](#method) for the version used in each workload.\n\n${text}\n\n`;
-}
 
 function summary(rows: readonly ComparedRow[]) {
   const ratios = rows.flatMap(({ ratio }) => ratio?.median ?? []);
@@ -167,8 +155,8 @@ function problemsOf({ title: workload, rows }: ComparedWorkload) {
 }
 
 function describeRun({ startedAt, commit, versions, machine }: Run, entries: readonly Entry[]) {
-  const programs = Object.entries(versions).map(
-    ([name, version]) => `${name === "bare" ? "Node" : NAMES[name]} ${version}`,
+  const programs = Object.entries({ ...NAMES, bare: "Node" }).flatMap(([product, name]) =>
+    product in versions ? `${name} ${versions[product]}` : [],
   );
   const minutes = Math.ceil(sum(entries.map(({ seconds }) => seconds)) / 60);
   const rounds = [...new Set(entries.map((entry) => entry.rounds))].join(" or ");
@@ -209,7 +197,7 @@ export function resultsPage(results: Results) {
 
 ${warning === undefined ? "" : `**${warning}** Don't rely on these figures.\n\n`}These results matter most in a typical cluster. A ratio above 1 favors Rollcall: 2 means twice the throughput, or half the time or memory. Losses (below ${LEVEL.from}) are in bold.
 
-${keyTable(rows)}
+${headlineTable(results)}
 
 ## All results
 
@@ -219,9 +207,9 @@ ${table(groups)}
 
 ![The table's ratios as a bar chart](../docs/drawings/benchmark.svg)
 
-${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}${previousSection(groups)}## How to read the results
+${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}## How to read the results
 
-- Each figure is the median across rounds. Ratios are calculated per round, with the range in parentheses. A "p99 of all rounds" pools the samples of every round instead.
+- All figures in a row come from the round with the median ratio to Consul. The range of the rounds is in parentheses. A row without a range has only one round, so it is less certain. A "p99 of all rounds" pools the samples of every round instead.
 - **Share of bare Node** compares Rollcall with a [minimal server](harness/bare-agent.mjs) on the same Node version. That server has a log and a fixed leader, but no elections, gossip, checksums or validation, and it returns canned catalog and DNS responses.
 - **CPU ratio** compares CPU time per operation across all servers. **p99 ratio** compares 99th-percentile latency under that row's load.
 - **Memory** is the resident set size. Its private part (\`RssAnon\`) excludes the binary's pages and other mapped files, which processes share and the kernel can evict.
@@ -245,10 +233,10 @@ ${groups.map(({ title, description }) => `- **${title}.** ${oneLine(description)
 
 ${describeRuns(results)}
 
-Since version 2.0, every round starts new processes. In the production mix, fleet and small-machine workloads, the products run simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A mix or fleet round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
+Every round starts new processes. In the production mix, fleet and small-machine workloads, the products run simultaneously. They take turns only for the deployment and follower-failure phases, or when their fleets total more than ${SAME_TIME_AGENTS_MAX.toLocaleString("en-US")} agents. A mix or fleet round fails if its median delay exceeds 300 ms, because a CPU-starved process batches its work and looks deceptively cheap.
 
 In the other workloads, the products take turns, and the order reverses each round. To measure throughput, wrk or dnsperf warms up each product for ${WARM_UP_SECONDS} s and then samples it for ${SAMPLE_SECONDS} s. The benchmark validates a response body beforehand and checks every status code during the run. A failed sample is retried once. The raw samples are in [results.json](results.json).
 
-To reproduce these results on Linux, install wrk and dnsperf, point \`CONSUL_1_16\` at the Consul binary, and run \`npm run bench\`. See [run.ts](run.ts) for options.
+To reproduce these results on Linux, install wrk and dnsperf, point \`CONSUL_1_16\` at the Consul binary, and run \`npm run bench\` as root. To measure only the first table, run \`npm run bench -- --headline\`. See [run.ts](run.ts) for options.
 `;
 }

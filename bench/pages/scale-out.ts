@@ -1,6 +1,6 @@
 /** Generates the table, the chart and the projection of the `scale-out` workload. */
 import { figuresOf, type Entry } from "../harness/results.ts";
-import { median, sum } from "../harness/statistics.ts";
+import { indexOfMedian, sum } from "../harness/statistics.ts";
 import {
   DEFAULT_SETTINGS,
   FIGURES,
@@ -35,22 +35,34 @@ function valuesOf(entry: Entry, figure: string, shape: Shape) {
   return values.length === entry.rounds ? values : [];
 }
 
-/** Returns the median, followed by the range of the rounds. */
-function formatRounds(values: readonly number[], format: (value: number) => string) {
-  if (values.length === 0 || values.some(Number.isNaN)) return "no result";
+/** Returns what the most replicas gain in each round. */
+function gainsOf(entry: Entry, figure: string) {
+  const baseline = valuesOf(entry, figure, BASELINE);
+  return valuesOf(entry, figure, LARGEST).map((value, round) => value / (baseline[round] ?? NaN));
+}
+
+/** Returns the round with the median gain, from which all figures of a row come. */
+const roundOf = (entry: Entry, figure: string) =>
+  Math.max(0, indexOfMedian(gainsOf(entry, figure)));
+
+const valueOf = (entry: Entry, figure: string, shape: Shape) =>
+  valuesOf(entry, figure, shape)[roundOf(entry, figure)] ?? NaN;
+
+/** Returns the value of one round, followed by the range of all. */
+function formatRounds(values: readonly number[], round: number, format: (value: number) => string) {
+  const value = values[round] ?? NaN;
+  if (Number.isNaN(value)) return "no result";
   const [lowest, highest] = [Math.min(...values), Math.max(...values)];
-  const range = lowest < highest ? ` (${format(lowest)}–${format(highest)})` : "";
-  return format(median(values)) + range;
+  return format(value) + (lowest < highest ? ` (${format(lowest)}–${format(highest)})` : "");
 }
 
 function table(entry: Entry) {
   const rows = Object.entries(FIGURES).map(([figure, { title }]) => {
-    const baseline = valuesOf(entry, figure, BASELINE);
-    const ratios = valuesOf(entry, figure, LARGEST).map(
-      (value, round) => value / (baseline[round] ?? NaN),
+    const round = roundOf(entry, figure);
+    const cells = SHAPES.map((shape) =>
+      formatRounds(valuesOf(entry, figure, shape), round, formatNumber),
     );
-    const cells = SHAPES.map((shape) => formatRounds(valuesOf(entry, figure, shape), formatNumber));
-    return [title, ...cells, formatRounds(ratios, formatRatio)];
+    return [title, ...cells, formatRounds(gainsOf(entry, figure), round, formatRatio)];
   });
   return markdownTable([
     ["Measurement", ...SHAPES.map(titleOf), `${LARGEST.replicas} replicas vs. none`],
@@ -96,11 +108,11 @@ export function scaleOutChart(entry: Entry) {
 
   const panels = CAPACITIES.flatMap((figure, column) => {
     const x = PANEL.left + PANEL.width * column;
-    const valueOf = (shape: Shape) => median(valuesOf(entry, figure, shape)) || 0;
-    const highest = Math.max(...SHAPES.map(valueOf));
+    const values = SHAPES.map((shape) => valueOf(entry, figure, shape) || 0);
+    const highest = Math.max(...values);
 
     const bars = SHAPES.flatMap((shape, line) => {
-      const value = valueOf(shape);
+      const value = values[line] ?? 0;
       if (value === 0) return text(x, yOf(line), "no result", "faint");
       const width = Math.round((PANEL.longestBar * value) / highest);
       return [
@@ -134,7 +146,7 @@ export function scaleOutProjection(entry: Entry | undefined) {
   const project = (figure: Figure) => [
     FIGURES[figure].title,
     ...shapes.map((shape) => {
-      const value = factor * median(valuesOf(entry, figure, shape));
+      const value = factor * valueOf(entry, figure, shape);
       return Number.isNaN(value) ? "no result" : `≈ ${formatNumber(Number(value.toPrecision(2)))}`;
     }),
   ];

@@ -42,13 +42,6 @@ const rate = (
     loadHttp(await cluster[role](), requestsOf(cluster.kv), connections, seconds),
 });
 
-const followerReads = rate(
-  "Consistent read at a follower, 64 clients",
-  "follower",
-  64,
-  consistentReads,
-);
-
 const cases: Record<string, Case> = {
   "write-1": rate("Durable write, 1 client", "leader", 1, writes),
   "write-64": rate("Durable write, 64 clients", "leader", 64, writes),
@@ -59,16 +52,12 @@ const cases: Record<string, Case> = {
     1,
     consistentReads,
   ),
-  "follower-read-64": {
-    ...followerReads,
-    async measure(cluster, seconds) {
-      const { program } = await cluster.leader();
-      const before = program.exactCpuSeconds();
-      const sample = await followerReads.measure(cluster, seconds);
-      const leaderUs = ((program.exactCpuSeconds() - before) * 1e6) / sample.count;
-      return { ...sample, otherRows: { "follower-read-leader": leaderUs } };
-    },
-  },
+  "follower-read-64": rate(
+    "Consistent read at a follower, 64 clients",
+    "follower",
+    64,
+    consistentReads,
+  ),
 };
 
 export const clusterWorkload: Comparison = {
@@ -77,15 +66,8 @@ export const clusterWorkload: Comparison = {
   describe: () =>
     `Values have 256 B. Writes go to the leader, and a majority syncs each before its response.`,
   limitSeconds: 720,
-  compares: ["previous", "etcd", "bare"],
-  rows: {
-    ...cases,
-    "follower-read-leader": {
-      title: "CPU of the leader for each of these reads",
-      unit: "µs",
-      better: "lower",
-    },
-  },
+  compares: ["etcd", "bare"],
+  rows: cases,
   async run(context) {
     await forEachRound(context, "s1 s2 s3", {}, async (clusters, round) => {
       for (const cluster of clusters) await prepare(cluster);

@@ -19,7 +19,7 @@ const MEMORY_DELAY_MS = 3000;
 const PAUSE_MS = 500;
 
 const isBare = ({ product }: Cluster) => product.name === "bare";
-const hasCatalog = ({ name }: Product) => ["rollcall", "previous", "consul"].includes(name);
+const hasCatalog = ({ name }: Product) => ["rollcall", "consul"].includes(name);
 
 /** Kills the server, and returns the ms from its next start until a read of the key succeeds. */
 async function restart({ kv, servers: [server] }: Cluster, key: string) {
@@ -101,7 +101,7 @@ export const coldWorkload: Comparison = {
     () => `One server restarts, and at once receives 400 transactions of 50 keys with 100 B, over 4 connections. V8 compiles Rollcall's code meanwhile.
     Memory is read ${MEMORY_DELAY_MS / 1000} s after the last write. The restart follows \`kill -9\`; Consul and etcd spend most of it waiting for an election.`,
   limitSeconds: 300,
-  compares: ["previous", "etcd", "bare"],
+  compares: ["etcd", "bare"],
   rows: {
     load: { title: "Load 20,000 keys, transactions", unit: "/s", better: "higher" },
     "load-p99": { title: "Load 20,000 keys, p99", unit: "ms", better: "lower" },

@@ -72,8 +72,9 @@ export const failoverWorkload: Comparison = {
   describe:
     () => `The time from \`kill -9\` of the leader of three servers until a follower acknowledges a write. Election timers are random, so rounds differ.
     The default \`raft_multiplier\`, 5, makes the timers five times as long.`,
+  fullRounds: 5,
   limitSeconds: 240,
-  compares: ["previous", "etcd"],
+  compares: ["etcd"],
   rows: { failover: { title: "Crash of the leader until a write", unit: "ms", better: "lower" } },
   run: (context) => measure(context, "failover"),
 };
@@ -84,8 +85,8 @@ export const leaderRestartWorkload: Comparison = {
   describe:
     () => `The time from \`kill -9\` of the leader of three idle servers until a follower acknowledges a write, if the leader is started again at once.
     It includes the start of the process. The servers have the default \`raft_multiplier\`.`,
+  fullRounds: 5,
   limitSeconds: 480,
-  compares: ["previous"],
   rows: {
     "leader-restart": {
       title: "Crash and restart of the leader until a write",

@@ -81,54 +81,70 @@ const FIGURES: Record<string, Figure> = {
 };
 
 const rowOf = (agents: number, id: string) => `fleet-${agents}-${id}`;
-const rowsOf = (sizes: readonly number[]) =>
-  Object.fromEntries(
-    sizes.flatMap((agents) =>
-      Object.entries(FIGURES).map(([id, { title, unit }]): [string, Row] => [
-        rowOf(agents, id),
-        { title: `${agents.toLocaleString("en-US")} agents: ${title}`, unit, better: "lower" },
-      ]),
-    ),
-  );
 
-/** Returns the workload for fleets with these numbers of agents. */
-const workloadOf = (allSizes: readonly number[]): Comparison<FleetSettings> => ({
+/** Returns the figures of a fleet. Only the largest of a workload has all phases. */
+const figuresOf = (isLargest: boolean) =>
+  Object.entries(FIGURES).filter(([, { phase }]) => isLargest || phase === "steady");
+
+/** Returns the workload for fleets with these numbers of agents, which ascend. */
+const workloadOf = (sizes: readonly number[]): Comparison<FleetSettings> => ({
   name: "fleet",
   title: "Fleet",
   describe,
-  compares: ["previous"],
-  isOptional: true,
-  fullRounds: 3,
-  limitSeconds: 3 * 3600,
-  settings: { ...DEFAULT_SETTINGS, agents: allSizes.join() },
-  rows: rowsOf(allSizes),
-  async run({ products, rounds, directory, settings, inOrder, record, fail }) {
+  limitSeconds: 3600,
+  settings: { ...DEFAULT_SETTINGS, agents: sizes.join() },
+  rows: Object.fromEntries(
+    sizes.flatMap((agents) => {
+      const isLargest = agents === sizes.at(-1);
+      return figuresOf(isLargest).map(([id, { title, unit }]): [string, Row] => [
+        rowOf(agents, id),
+        {
+          title: `${agents.toLocaleString("en-US")} agents: ${title}`,
+          unit,
+          better: "lower",
+          isLong: !isLargest,
+        },
+      ]);
+    }),
+  ),
+  async run({ products, rounds, directory, settings, inOrder, measuresAny, record, fail }) {
     // The generator needs the build, and the pages do not.
     const { measureFleet } = await import("../fleet/measure-fleet.ts");
-    const sizes = settings.agents.split(",").map(Number);
-    if (!sizes.every((size) => allSizes.includes(size))) {
-      throw new Error(`Set agents to some of ${allSizes.join()}.`);
+    const selectedSizes = settings.agents.split(",").map(Number);
+    if (!selectedSizes.every((size) => sizes.includes(size))) {
+      throw new Error(`Set agents to some of ${sizes.join()}.`);
     }
-    const measure = async (agents: number, product: Product, schedule: Schedule) => {
+    const measure = async (
+      agents: number,
+      wanted: [string, Figure][],
+      product: Product,
+      schedule: Schedule,
+    ) => {
       const own = { ...settings, agents, schedule, directory: join(directory, product.name) };
-      if (agents < Math.max(...sizes)) own.replacements = 0;
+      if (wanted.every(([, { phase }]) => phase === "steady")) own.replacements = 0;
       const phases = await measureFleet(product, own).catch((error: Error): Partial<Phases> => {
-        for (const id of Object.keys(FIGURES)) fail(rowOf(agents, id), product.name, error);
+        for (const [id] of wanted) fail(rowOf(agents, id), product.name, error);
         return {};
       });
-      for (const [id, { phase, read, hasDetails }] of Object.entries(FIGURES)) {
+      for (const [id, { phase, read, hasDetails }] of wanted) {
         const figures = phases[phase];
         if (figures === undefined) continue;
         const details = hasDetails ? { figures } : {};
         record(rowOf(agents, id), product.name, read(figures), details);
       }
     };
-    for (const agents of sizes) {
+    for (const agents of selectedSizes) {
       for (let round = 1; round <= rounds; round += 1) {
+        const wanted = figuresOf(agents === sizes.at(-1)).filter(([id]) =>
+          measuresAny([rowOf(agents, id)], round),
+        );
+        if (wanted.length === 0) continue;
         const ordered = inOrder(round, products);
         if (agents * products.length <= SAME_TIME_AGENTS_MAX) {
-          await atSameTime(ordered, (product, schedule) => measure(agents, product, schedule));
-        } else for (const product of ordered) await measure(agents, product, SINGLE);
+          await atSameTime(ordered, (product, schedule) =>
+            measure(agents, wanted, product, schedule),
+          );
+        } else for (const product of ordered) await measure(agents, wanted, product, SINGLE);
       }
     }
   },
@@ -142,7 +158,6 @@ export const largeFleetWorkload: Comparison<FleetSettings> = {
   name: "large-fleet",
   title: "Large fleet",
   describe: ({ steadySeconds, warmUpSeconds } = DEFAULT_SETTINGS) =>
-    `The same as the fleet, measured for ${steadySeconds} s after ${warmUpSeconds} s of warm-up. It has only one round, so its ratios are less certain.`,
+    `The same as the fleet, measured for ${steadySeconds} s after ${warmUpSeconds} s of warm-up.`,
   fullRounds: 1,
-  limitSeconds: 3600,
 };

@@ -26,7 +26,7 @@ export const FIGURES = {
 /** Returns the ID of the row with one of `FIGURES` for one of `KEY_COUNTS`. */
 export const rowIdOf = (figure: string, keyCount: number) => `growth-${figure}-${keyCount}`;
 
-const DEFAULT_SETTINGS = { maxKeys: 1_000_000, rate: 200, seconds: 10 };
+const DEFAULT_SETTINGS = { rate: 200, seconds: 10 };
 type GrowthSettings = typeof DEFAULT_SETTINGS;
 const LOAD_LIMIT_SECONDS = 300;
 /** A prime, so that its multiples visit all keys. */
@@ -129,7 +129,12 @@ async function measure(
 const rows = Object.entries(FIGURES).flatMap(([figure, { title, unit }]) =>
   KEY_COUNTS.map((keyCount): [string, Row] => [
     rowIdOf(figure, keyCount),
-    { title: `${keyCount.toLocaleString("en-US")} keys: ${title}`, unit, better: "lower" },
+    {
+      title: `${keyCount.toLocaleString("en-US")} keys: ${title}`,
+      unit,
+      better: "lower",
+      isLong: keyCount === KEY_COUNTS.at(-1),
+    },
   ]),
 );
 
@@ -140,15 +145,14 @@ export const growthWorkload: Comparison<GrowthSettings> = {
     `One server has keys of 32 B, and a tenth as many instances with checks. It restarts after \`kill -9\`, and then receives ${rate} requests a second for ${seconds} s:
     a quarter are KV writes, and the others read a key, a node or a service of 100 instances. Memory is read afterward. Then a second, empty server joins and catches up.
     The stall is the longest time of \`/v1/status/leader\` while the leader lists all keys, services and checks, saves a snapshot, and deletes all keys. It includes garbage collections.`,
-  compares: ["previous"],
-  isOptional: true,
-  fullRounds: 3,
   limitSeconds: 3600,
   settings: DEFAULT_SETTINGS,
   rows: Object.fromEntries(rows),
-  async run({ products, rounds, directory, settings, inOrder, record, fail }) {
+  async run({ products, rounds, directory, settings, inOrder, measuresAny, record, fail }) {
     for (let round = 1; round <= rounds; round += 1) {
-      for (const keyCount of KEY_COUNTS.filter((count) => count <= settings.maxKeys)) {
+      for (const keyCount of KEY_COUNTS) {
+        const ids = Object.keys(FIGURES).map((name) => rowIdOf(name, keyCount));
+        if (!measuresAny(ids, round)) continue;
         for (const product of inOrder(round, products)) {
           const cluster = new Cluster(product, directory, "s1 s2", { bootstrapCount: 1 });
           try {
@@ -162,9 +166,7 @@ export const growthWorkload: Comparison<GrowthSettings> = {
               );
             }
           } catch (error) {
-            for (const name of Object.keys(FIGURES)) {
-              fail(rowIdOf(name, keyCount), product.name, error);
-            }
+            for (const id of ids) fail(id, product.name, error);
           } finally {
             await cluster.stop();
           }

@@ -22,9 +22,7 @@ export const idleWorkload: Comparison = {
   title: "Idle cluster",
   describe: () =>
     `Three servers and one client agent have no services and receive no requests. This is measured for ${SECONDS} s, after ${WARM_UP_SECONDS} s.`,
-  fullRounds: 3,
   limitSeconds: 240,
-  compares: ["previous"],
   rows: {
     "idle-leader-cpu": row("CPU of the leader"),
     "idle-follower-cpu": row("CPU of a follower"),

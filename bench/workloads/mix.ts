@@ -7,38 +7,38 @@ import { measureMix } from "../mix/measure-mix.ts";
 import { DEFAULT_SETTINGS, describe, type MixSettings } from "../mix/prepare-mix.ts";
 
 const row = (title: string, unit: string): Row => ({ title, unit, better: "lower" });
-const delayRow = (title: string): Row => ({ ...row(title, "ms"), isOptional: true });
 // Each kind has its own median. Consul's delays for keys and for services are so far apart that
 // their common median would depend on chance.
 const firstRows = {
   "mix-cpu": row("CPU of all agents", "% of a core"),
-  "mix-key-p50": delayRow("From a key's change to its last watcher, median"),
-  "mix-lock-p50": delayRow("From a lock's change to its last watcher, median"),
-  "mix-service-p50": delayRow("From a service's change to its last watcher, median"),
+  "mix-key-p50": row("From a key's change to its last watcher, median", "ms"),
+  "mix-lock-p50": row("From a lock's change to its last watcher, median", "ms"),
+  "mix-service-p50": row("From a service's change to its last watcher, median", "ms"),
   "mix-all-p99": {
-    ...delayRow("From any change to its last watcher, p99 of all rounds"),
+    ...row("From any change to its last watcher, p99 of all rounds", "ms"),
     pooledPercentile: 99,
   },
   "mix-server-memory": row("Memory of a server", "MB"),
   "mix-client-memory": row("Memory of a client agent", "MB"),
 };
-const rows = { ...firstRows, ...warmRowsOf(firstRows) };
+const warmRows = warmRowsOf(firstRows);
 
 export const mixWorkload: Comparison<MixSettings> = {
   name: "mix",
-  compares: ["previous"],
   title: "Production mix",
   describe,
   settings: DEFAULT_SETTINGS,
-  fullRounds: 3,
   limitSeconds: 2400,
-  rows,
-  async run({ products, rounds, directory, settings, inOrder, record, fail }) {
+  rows: { ...firstRows, ...warmRows },
+  async run({ products, rounds, directory, settings, inOrder, measuresAny, record, fail }) {
     for (let round = 1; round <= rounds; round += 1) {
+      const warmsUp = measuresAny(Object.keys(warmRows), round);
       await atSameTime(inOrder(round, products), async ({ name, command }, schedule) => {
         const own = { ...settings, command, schedule, round, directory: join(directory, name) };
+        if (!warmsUp) own.warmAfterSeconds = 0;
         const measured = await measureMix(own).catch((error: Error) => {
-          for (const id of Object.keys(rows)) fail(id, name, error);
+          const ids = Object.keys({ ...firstRows, ...(warmsUp && warmRows) });
+          for (const id of ids) fail(id, name, error);
           return undefined;
         });
 

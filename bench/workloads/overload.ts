@@ -171,7 +171,6 @@ export const overloadWorkload: Comparison = {
   describe:
     () => `One server and one client agent each have ${SERVICES * WATCHERS} watchers of ${SERVICES} services, which change ${CHANGES_PER_SECOND} times a second in all.
     One agent receives filtered health queries at twice the rate that it has just served. The time is from sending a change to each of its watchers.`,
-  compares: ["previous"],
   limitSeconds: 900,
   rows,
   async run(context) {

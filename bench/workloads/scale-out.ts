@@ -150,7 +150,6 @@ async function runRound(context: Context<ScaleOutSettings>, round: number) {
 
 export const scaleOutWorkload: Workload<ScaleOutSettings> = {
   name: "scale-out",
-  isOptional: true,
   limitSeconds: 1500,
   settings: DEFAULT_SETTINGS,
   rows: Object.fromEntries(

@@ -17,7 +17,6 @@ const LISTS = {
   [health(3)]: 3,
   [`${health(20)}?passing`]: 20,
   [`${health(200)}?passing`]: 200,
-  "/v1/catalog/services": 1004,
 };
 
 /** A DNS question, with the number of records in its response. */
@@ -99,7 +98,6 @@ const rate = (
   measure: (cluster, seconds) =>
     loadHttp(cluster.servers[0], requestsOf(cluster), connections, seconds),
 });
-const list = (title: string, path: string) => rate(title, 8, () => [{ path }]);
 /** Alternates between two ports for each instance. */
 const changes = (count: number, requestOf: (i: number, port: number) => HttpRequest) =>
   [++lastPort, ++lastPort].flatMap((port) => range(count).map((i) => requestOf(i, port)));
@@ -142,7 +140,7 @@ async function readAfterChange({ servers: [{ url }] }: Cluster, seconds: number)
 
 const rows: Record<string, Case> = {
   "kv-read": rate("KV read", 16, ({ kv }) => KEYS.map((key) => kv.get(key)), []),
-  "health-20": list("Health, 20 instances", `${health(20)}?passing`),
+  "health-20": rate("Health, 20 instances", 8, () => [{ path: `${health(20)}?passing` }]),
   "health-changed": {
     title: "Health, 200 instances, after a change",
     unit: "ms",
@@ -150,7 +148,6 @@ const rows: Record<string, Case> = {
     without: ["etcd", "bare"],
     measure: readAfterChange,
   },
-  services: list("Catalog, 1,000 services", "/v1/catalog/services"),
   "dns-a": dns("DNS, 3 A records", A_QUESTION),
   "dns-srv": dns("DNS, 20 SRV records", SRV_QUESTION),
   "catalog-register": rate("Registration in the catalog", 16, () =>
@@ -177,7 +174,7 @@ export const serverWorkload: Comparison = {
     Rollcall caches encoded results, so repeated reads are its best case; "after a change" is the time of one read without that cache.
     Watchers are blocking queries, timed from the write to the last response.`,
   limitSeconds: 1200,
-  compares: ["previous", "etcd", "bare"],
+  compares: ["etcd", "bare"],
   rows,
   async run(context) {
     await forEachRound(context, "s1", {}, async (clusters, round) => {

@@ -38,12 +38,15 @@ const loadRows = {
   "small-p99": row("Time of a request, p99", "ms"),
   "small-cpu": row("CPU of all servers", "% of a core"),
 };
+const warmRows = {
+  // The short measurements nearly always miss the rare full garbage collections.
+  "small-p99.9": { ...row("Time of a request until warm, p99.9", "ms"), isLong: true },
+  ...warmRowsOf(loadRows),
+};
 const rows = {
   "small-start": row("Start of all servers until a write", "ms"),
   ...loadRows,
-  // The short measurements nearly always miss the rare full garbage collections.
-  "small-p99.9": row("Time of a request until warm, p99.9", "ms"),
-  ...warmRowsOf(loadRows),
+  ...warmRows,
   "small-restart": row("Restart of all servers until a write", "ms"),
 };
 
@@ -129,27 +132,27 @@ async function measure(
 
 export const smallWorkload: Comparison<SmallSettings> = {
   name: "small",
-  compares: ["previous"],
   title: "Small machines",
   describe: ({ millicores, mebibytes, rate, seconds, warmAfterSeconds } = DEFAULT_SETTINGS) =>
     `Three servers have ACLs, mutual TLS and the default \`raft_multiplier\`. A control group limits each to ${millicores / 10} % of a core and ${mebibytes} MiB.
     They receive ${rate} requests a second for ${seconds} s, without a warm-up: a quarter are KV writes, and the others read a key, a service or the catalog.
     A failed request fails the round. ${describeWarmRows(warmAfterSeconds)}`,
-  isOptional: true,
-  fullRounds: 3,
   limitSeconds: 2400,
   settings: DEFAULT_SETTINGS,
   rows,
-  async run({ products, rounds, directory, settings, record, fail }) {
+  async run({ products, rounds, directory, settings, measuresAny, record, fail }) {
     for (let round = 1; round <= rounds; round += 1) {
+      const ofRound = measuresAny(Object.keys(warmRows), round)
+        ? settings
+        : { ...settings, warmAfterSeconds: 0 };
       await atSameTime(products, async ({ name, command }, schedule) => {
         const own = { command, directory: join(directory, name), clients: 0, limits: settings };
         const cluster = new SecureCluster(own);
         try {
-          const samples = await measure(cluster, schedule, settings);
+          const samples = await measure(cluster, schedule, ofRound);
           for (const [id, sample] of Object.entries(samples)) record(id, name, ...sample);
         } catch (error) {
-          for (const id of Object.keys(rows)) fail(id, name, error);
+          for (const id of Object.keys(rows)) if (measuresAny([id], round)) fail(id, name, error);
         } finally {
           await cluster.stop();
         }

@@ -64,8 +64,9 @@ export const startWorkload: Comparison = {
   title: "Start and idle agents",
   describe: () =>
     `Memory is the resident set size, which includes the pages of the executable, after ${IDLE_SECONDS} s without requests.`,
+  fullRounds: 5,
   limitSeconds: 90,
-  compares: ["previous", "etcd", "bare"],
+  compares: ["etcd", "bare"],
   rows: {
     start: { title: "`agent -dev` until it has a leader", unit: "ms", better: "lower" },
     command: { title: "`kv get` command", unit: "ms", better: "lower" },

@@ -7,7 +7,7 @@ import { registerService } from "../wan/remote-watchers.ts";
 import { DEFAULT_SETTINGS, describe, type WanSettings } from "../wan/settings.ts";
 
 function measureRound(
-  { directory, settings, rowIds, record, fail }: Context<WanSettings>,
+  { directory, settings, measuresAny, record, fail }: Context<WanSettings>,
   { name, command }: Product,
   round: number,
 ) {
@@ -17,7 +17,7 @@ function measureRound(
     await registerService(federation, SMALL_SERVICE, settings.fewInstances);
     for (const phase of PHASES) {
       const ids = Object.keys(phase.rows);
-      if (rowIds?.some((id) => ids.includes(id)) === false) continue;
+      if (!measuresAny(ids)) continue;
       await phase.measure(federation, settings).then(
         (values) => Object.entries(values).forEach(([id, value]) => record(id, name, value)),
         (error: unknown) => ids.forEach((id) => fail(id, name, error)),
@@ -31,15 +31,13 @@ export const wanWorkload: Comparison<WanSettings> = {
   title: "Slow links between datacenters",
   describe,
   settings: DEFAULT_SETTINGS,
-  compares: ["previous"],
-  isOptional: true,
-  fullRounds: 3,
   limitSeconds: 3600,
   rows: Object.fromEntries(PHASES.flatMap(({ rows }) => Object.entries(rows))),
   async run(context) {
-    const { products, rounds, inOrder } = context;
+    const { products, rounds } = context;
     for (let round = 1; round <= rounds; round += 1) {
-      for (const product of inOrder(round, products)) await measureRound(context, product, round);
+      // Each product has its own links, and mostly waits for them.
+      await Promise.all(products.map((product) => measureRound(context, product, round)));
     }
   },
 };

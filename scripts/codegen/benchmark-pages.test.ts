@@ -49,7 +49,7 @@ test("the page begins with ten key rows, all of them measured", () => {
 });
 
 test(
-  "the page shows the median ratio of the rounds, losses, failures, elections and trials",
+  "the page shows the round with the median ratio, losses, failures, elections and trials",
   { tags: "ci" },
   () => {
     const samples = (...values: number[]) => values.map((value) => ({ value }));
@@ -69,8 +69,8 @@ test(
       rollcall: [2, 0, 1].map((elections) => ({ value: 1, figures: { elections } })),
     };
     const run = { startedAt: "2026-01-01", commit: "", versions: {}, machine: {} };
-    const server = { run, rounds: 3, seconds: 1, otherCores: 0, rows };
-    const fleet = { ...server, rows: { "fleet-500-loss": loss } };
+    const server = { run, rounds: 3, fullRounds: 5, seconds: 1, otherCores: 0, rows };
+    const fleet = { ...server, rows: { "fleet-2000-loss": loss } };
     const memory = (privateMB: number) => [90, 90, 90].map((value) => ({ value, privateMB }));
     const start = {
       ...server,
@@ -78,13 +78,13 @@ test(
     };
     const [page] = generate(JSON.stringify({ server, fleet, start }), [RESULTS_PAGE]);
     expect(page).toContain("| … of which private | **0.50** |  |  |  | 40 | 20 |  | MB |");
-    expect(page).toMatch(/^- 500 agents: from the loss .* Leader elections in Rollcall: 3\.$/m);
+    expect(page).toMatch(/^- 2,000 agents: from the loss .* Leader elections in Rollcall: 3\.$/m);
     expect(page).not.toContain("5,000 agents:");
     expect(page).toContain("**Only a trial: 3 of 5 rounds.**");
     expect(page).toContain("ahead of Consul in 1, tied in 1, and behind in 1.");
-    expect(page).toContain("| Key reads on one server | 2.00 | 40 | 10 | /s |");
+    expect(page).toContain("| Key reads on one server | 2.00 | 20 | 10 | /s |");
     expect(page).toContain("| DNS lookups on one server |  | 5 | failed | /s |");
-    expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25% |  |  | 40 | 10 |");
+    expect(page).toContain("| KV read | 2.00 (1.00–9.00) | 25% |  |  | 20 | 10 |");
     expect(page).toContain("| 1,000 watchers of a key | **0.50** |");
     expect(page).toContain("| DNS, 3 A records |  |  |  |  | 5 | failed |");
   },
@@ -114,11 +114,11 @@ test(
       SCALE_OUT_CHART,
     ]);
 
-    expect(page).toContain("| 150 (100–200) | no result | 350 (300–400) | 2.50 (2.00–3.00) |");
+    expect(page).toContain("| 200 (100–200) | no result | 400 (300–400) | 2.00 (2.00–3.00) |");
     expect(page).toContain("**A round failed:** `not linearizable`");
     expect(page).not.toContain("were linearizable");
-    expect(sizing).toContain("| Consistent reads per second | ≈ 600 | no result | ≈ 1,400 |");
-    expect(chart).toContain(">350<");
+    expect(sizing).toContain("| Consistent reads per second | ≈ 800 | no result | ≈ 1,600 |");
+    expect(chart).toContain(">400<");
     expect(chart).not.toContain("NaN");
   },
 );

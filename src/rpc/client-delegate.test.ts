@@ -16,6 +16,7 @@ function startClient(
   const { clock, random } = simPlatform({ seed: "client" });
   const common = { clock, random, holdTimeoutMs: 7000 };
   const called: string[] = [];
+  const routed: string[] = [];
   const probed: string[] = [];
   const interrupted: string[] = [];
   const current = new Set<string>();
@@ -34,11 +35,12 @@ function startClient(
     logger: noLogger,
     datacenter: "dc1",
     servers,
+    leaderRoute: { write: (usual, send) => (routed.push(usual.name), send(usual)) },
     pool: { call: async ({ name }) => (called.push(name), await respond(name, wait)) },
     isLeaving: () => false,
   });
   const call = (method: MethodName, args = {}) => clock.until(delegate.call(method, args as never));
-  return { clock, servers, current, called, probed, interrupted, call };
+  return { clock, servers, current, called, routed, probed, interrupted, call };
 }
 
 const server = (name: string): RemoteServer => ({ name, address: `${name}:8300` });
@@ -172,4 +174,19 @@ test("says that it knows no server if its first join takes too long", async () =
   const { servers, call } = startClient(() => "reply", []);
   using _joining = servers.markAsJoining();
   await expect(call("KVS.Get")).rejects.toThrow("No known Consul servers");
+});
+
+test.each([
+  ["KVS.Apply", {}, true],
+  ["Catalog.Register", { Datacenter: "dc1" }, true],
+  ["KVS.Apply", { Datacenter: "dc2" }, false],
+  ["KVS.Get", {}, false],
+  ["KVS.Acquire", { WaitMs: 1000 }, false],
+  ["ACL.PolicySet", {}, false],
+  ["Coordinate.Update", {}, false],
+  ["Session.Renew", {}, false],
+] as const)("%s %j may go straight to the leader: %s", async (method, args, isRouted) => {
+  const { routed, call } = startClient(() => {});
+  await call(method, args);
+  expect(routed).toEqual(isRouted ? ["s1"] : []);
 });

@@ -7,9 +7,12 @@ import { RepeatLimit, type Clock, type Logger, type Random } from "../platform/i
 import { explanationOfNoLeader, isOverloaded, noServers, serverFaultOf } from "./call-failure.ts";
 import type { RemoteServer } from "./known-server.ts";
 import { callWithLeaderRetry, type LeaderRetryOptions } from "./leader-retry.ts";
-import { outdatedMetaOf } from "./methods/query.ts";
+import type { LeaderRoute } from "./leader-route.ts";
+import { outdatedMetaOf, waitsForChange } from "./methods/query.ts";
 import {
   changesPermissions,
+  isRepeatable,
+  METHODS,
   routingOf,
   type Delegate,
   type MethodName,
@@ -25,6 +28,8 @@ export interface ClientDelegateOptions {
   readonly datacenter: string;
   readonly holdTimeoutMs: number;
   readonly servers: ServerList;
+  /** Absent: all writes go through the agent's own server. */
+  readonly leaderRoute?: Pick<LeaderRoute, "write">;
   readonly pool: Pick<RpcPool, "call">;
   readonly isLeaving: () => boolean;
 }
@@ -36,7 +41,7 @@ export const failedServerOf = (error: unknown): string | undefined =>
   error instanceof Error ? failedServers.get(error) : undefined;
 
 export function clientDelegate(options: ClientDelegateOptions): Delegate {
-  const { clock, servers, pool, logger } = options;
+  const { clock, servers, leaderRoute, pool, logger } = options;
   const failures = new RepeatLimit(clock);
   const targetOf = ({ Datacenter = "" }: { readonly Datacenter?: string }) =>
     Datacenter === "" || Datacenter === options.datacenter ? "own" : "remote";
@@ -91,10 +96,22 @@ export function clientDelegate(options: ClientDelegateOptions): Delegate {
           // change of permissions first.
           const needsVoter = routingOf(method) === "leader" && !changesPermissions(method, current);
           const server = needsVoter ? servers.voter : servers.current;
-          if (server !== undefined) return send(server, method, current, signal);
-          if (servers.isJoining) return undefined;
-          throw noServers();
+          if (server === undefined) {
+            if (servers.isJoining) return undefined;
+            throw noServers();
+          }
+          const isLocalWrite = needsVoter && targetOf(current) === "own";
+          return leaderRoute !== undefined && isLocalWrite && isPlainWrite(method, current)
+            ? leaderRoute.write(server, (to) => send(to, method, current, signal))
+            : send(server, method, current, signal);
         },
       }),
   };
 }
+
+/**
+ * Whether a follower does nothing for a write but pass it on. It repeats idempotent calls for a new
+ * leader, and it notices an election during a call that waits.
+ */
+const isPlainWrite = (method: MethodName, args: unknown): boolean =>
+  METHODS[method].rate === "write" && !isRepeatable(method) && !waitsForChange(args);

@@ -71,6 +71,7 @@ export {
 export type { CallOptions } from "./connections/client-connection.ts";
 export { chainWrappers } from "./wrappers.ts";
 export { clientDelegate, failedServerOf } from "./client-delegate.ts";
+export { LeaderRoute } from "./leader-route.ts";
 export { ServerList } from "./server-list.ts";
 export { isForNewClients, type NewClientMethod } from "./methods/new-client.ts";
 export {

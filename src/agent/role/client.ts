@@ -15,6 +15,7 @@ import {
   FeedLookups,
   isOutdated,
   knownServer,
+  LeaderRoute,
   localFeedServers,
   noServers,
   requestRestore,
@@ -184,14 +185,33 @@ function connectServers(
           ({ meta }) => !isOutdated(meta),
           () => false,
         ),
-      findLeader: (server) =>
-        pool
-          .call(server, "Status.Leader", { Datacenter: "" }, { timeoutMs: PROBE_TIMEOUT_MS })
-          .catch(() => ""),
+      findLeader: (server) => findLeader(pool, server),
       interrupt: (server, reason) => pool.interrupt(server, reason),
     }),
   );
   return { servers, pool };
+}
+
+const findLeader = (pool: RpcPool, server: RemoteServer): Promise<string> =>
+  pool
+    .call(server, "Status.Leader", { Datacenter: "" }, { timeoutMs: PROBE_TIMEOUT_MS })
+    .catch(() => "");
+
+function createLeaderRoute({ clock }: Platform, { servers, pool }: ServerConnections): LeaderRoute {
+  const read = { ...PROBE, Consistency: "default" } as const;
+  return new LeaderRoute({
+    clock,
+    servers,
+    findLeader: (server) => findLeader(pool, server),
+    waitForLeader: async (server) => {
+      await pool.call(server, "Session.Get", read, { timeoutMs: PROBE_TIMEOUT_MS }).catch(() => {});
+    },
+    closeIfSilent: (server) => {
+      pool.interrupt(server, "the leader is not responding");
+      pool.closeIfSilent(server);
+    },
+    closeIfIdle: (server) => pool.closeIfIdle(server),
+  });
 }
 
 /**
@@ -225,7 +245,8 @@ function createDelegate(
   const { datacenter, rpcHoldTimeoutMs: holdTimeoutMs } = config;
   const sending = { clock, random, logger, datacenter, holdTimeoutMs, servers, pool, isLeaving };
   const parts = { platform, scope, memory, config, servers, pool };
-  return chainWrappers(AGENT_CALL_PATH.client, parts, clientDelegate(sending));
+  const leaderRoute = scope.use(createLeaderRoute(platform, { servers, pool }));
+  return chainWrappers(AGENT_CALL_PATH.client, parts, clientDelegate({ ...sending, leaderRoute }));
 }
 
 /**

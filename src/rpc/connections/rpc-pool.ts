@@ -185,6 +185,13 @@ export class RpcPool implements AsyncDisposable {
     for (const connection of this.#connectionsTo(server)) connection.closeIfSilent(reason);
   }
 
+  /** Closes the connections to a server that have no calls in progress. */
+  closeIfIdle(server: RemoteServer): void {
+    for (const connection of this.#connectionsTo(server)) {
+      if (connection.callCount === 0) connection.retire();
+    }
+  }
+
   #connectionsTo({ name }: RemoteServer): readonly ClientConnection[] {
     return this.#connections
       .values()

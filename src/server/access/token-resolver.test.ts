@@ -245,13 +245,17 @@ test("refuses a token from the instant at which it expires", () => {
     undefined,
     TOKEN.AccessorID,
   ]);
-  // A change of any token empties the cache, from which `peek` has returned the expired token.
+  // `peek` has returned the expired token from the cache, which it leaves only when it changes.
   apply(
     aclCommand.setToken({
       ...ZERO_TOKEN,
       AccessorID: ANONYMOUS_ACCESSOR_ID,
       SecretID: "anonymous",
     }),
+  );
+  expect(tokens.peek("secret")?.accessor).toBe(TOKEN.AccessorID);
+  apply(
+    aclCommand.setToken({ ...TOKEN, Description: "new", ExpirationTime: timeAt(clock.wallMs()) }),
   );
   expect(tokens.peek("secret")).toBeUndefined();
 });
@@ -373,4 +377,38 @@ test("an authorizer is dropped with its last token, and not before", () => {
 
   removeAndSweep("1");
   expect(create("3") === shared).toBe(false);
+});
+
+test("a write of an ACL record resolves only the tokens that it affects again", () => {
+  let defaultPolicy: "allow" | "deny" = "deny";
+  const { tokens, apply } = startResolver({ defaultPolicy: () => defaultPolicy });
+  const idOf = (name: string) => TOKEN.AccessorID.replace(/.$/, name);
+  const setPolicy = (Name: string, Rules: string) =>
+    apply(aclCommand.setPolicy({ ...ZERO_POLICY, ID: idOf(Name), Name, Rules }));
+  const setToken = (name: string, policyName: string) => {
+    const Policies = [{ ID: idOf(policyName), Name: "" }];
+    apply(aclCommand.setToken({ ...TOKEN, AccessorID: idOf(name), SecretID: name, Policies }));
+  };
+  const notified: string[] = [];
+  for (const name of ["a", "b"]) {
+    setPolicy(name, READ_A);
+    setToken(name, name);
+    tokens.onChange(name, () => notified.push(name));
+  }
+  const untouched = tokens.find("a");
+
+  setPolicy("b", "");
+  expect(tokens.find("b")?.authorizer.allows("key", "a", "read")).toBe(false);
+  setToken("b", "a");
+  expect(tokens.find("b")?.authorizer).toBe(untouched?.authorizer);
+  expect(tokens.find("a")).toBe(untouched);
+  expect(notified).toEqual(["b", "b"]);
+
+  // A change also reaches the tokens that were resolved under the other default policy.
+  defaultPolicy = "allow";
+  setPolicy("a", "");
+  apply(aclCommand.deleteTokens(idOf("b")));
+  defaultPolicy = "deny";
+  expect(tokens.find("a")?.authorizer.allows("key", "a", "read")).toBe(false);
+  expect(tokens.find("b")).toBeUndefined();
 });

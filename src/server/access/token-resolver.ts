@@ -23,11 +23,19 @@ import {
   ANONYMOUS_SECRET,
   SYSTEM_METADATA,
   expirationMsOf,
+  foldCase,
   ZERO_TOKEN,
   type AclToken,
 } from "../../model/index.ts";
 import { noMeter, timeCall, type Clock, type Meter } from "../../platform/index.ts";
-import { indexRow, type CachedResult, type ReadView, type Store } from "../state/index.ts";
+import {
+  indexRow,
+  type CachedResult,
+  type ReadView,
+  type RecordChange,
+  type Store,
+  type Tables,
+} from "../state/index.ts";
 
 export interface TokenResolverOptions {
   readonly clock: Clock;
@@ -62,7 +70,7 @@ const AUTHORIZERS = {
   deny: "access\0authorizers\0deny",
 } as const;
 
-/** Tokens resolved since the last change of a token, policy or role. */
+/** The resolved tokens. A change of a token, or of one of its policies or roles, removes it. */
 interface Resolved {
   readonly bySecret: Map<string, KnownToken>;
 }
@@ -72,6 +80,8 @@ interface KnownToken {
   readonly expiresAtMs: number;
   /** A text that changes with the token's permissions, but not with those of other tokens. */
   readonly version: string;
+  /** The keys of its policies and roles (`AclView.linksOfToken`). */
+  readonly links: readonly string[];
 }
 /**
  * Gets the error of a token that is no longer valid, or undefined if its permissions have changed.
@@ -88,6 +98,8 @@ interface Authorizers {
 }
 interface SharedAuthorizer {
   readonly authorizer: Authorizer;
+  /** The IDs of its policies, after `foldCase`. */
+  readonly policyIds: readonly string[];
   readonly ruleCount: number;
   /** The secrets of the tokens that have got this authorizer, without those that were swept. */
   readonly secrets: Set<string>;
@@ -102,6 +114,8 @@ export class TokenResolver implements PermissionSource {
   readonly #watched = new Map<string, WatchedToken>();
   /** The memory that all cached authorizers may use together. Beyond it, the caches are emptied. */
   readonly #cacheBytes: number;
+  /** The secrets of the watched tokens that the current command may have changed. */
+  readonly #affected = new Set<string>();
   #isWatching = false;
 
   constructor(options: TokenResolverOptions) {
@@ -109,6 +123,10 @@ export class TokenResolver implements PermissionSource {
     this.recorder = options.recorder;
     this.#cacheBytes = options.memory.cache("acl", () => this.#resolved().value.bySecret.clear());
     options.memory.sweeps.add(() => this.#sweep());
+    options.store.observe({
+      applied: (tables, _index, changes) => this.#applied(tables, changes),
+      restored: () => this.#affectAll(),
+    });
   }
 
   /** Whether the default policy permits what no rule decides. */
@@ -245,6 +263,7 @@ export class TokenResolver implements PermissionSource {
         resolved: { accessor: token.AccessorID, authorizer },
         expiresAtMs: expirationMsOf(token),
         version: key + policies.map(({ id }) => acl.policy(id)?.ModifyIndex ?? 0).join(),
+        links: acl.linksOfToken(id),
       };
       bySecret.set(id, known);
     }
@@ -309,9 +328,53 @@ export class TokenResolver implements PermissionSource {
     return this.#options.store.read(TOKENS[this.#options.defaultPolicy()], noResolvedTokens);
   }
 
+  /** Removes the cached tokens and authorizers that a command has changed. */
+  #applied({ aclTokens, aclPolicies, aclRoles }: Tables, changes: readonly RecordChange[]): false {
+    let ids: Set<string> | undefined;
+    for (const { table, key } of changes) {
+      if (table === aclPolicies || table === aclRoles) (ids ??= new Set()).add(key);
+      if (table !== aclTokens) continue;
+      for (const { bySecret } of this.#cached<Resolved>(TOKENS)) bySecret.delete(key);
+      if (this.#watched.has(key)) this.#affected.add(key);
+      if (key === ANONYMOUS_SECRET && this.#watched.has("")) this.#affected.add("");
+    }
+    if (ids !== undefined) this.#removeLinked(ids);
+    return false;
+  }
+
+  /** Removes the cached tokens and authorizers that link to one of these policies or roles. */
+  #removeLinked(ids: ReadonlySet<string>): void {
+    const isChanged = (id: string): boolean => ids.has(id);
+    for (const { bySecret } of this.#cached<Resolved>(TOKENS)) {
+      for (const [secret, { links }] of bySecret) {
+        if (links.some(isChanged)) bySecret.delete(secret);
+      }
+    }
+    for (const cached of this.#cached<Authorizers>(AUTHORIZERS)) {
+      for (const [key, { policyIds, ruleCount }] of cached.byPolicies) {
+        if (policyIds.some(isChanged) && cached.byPolicies.delete(key)) {
+          cached.ruleCount -= ruleCount;
+        }
+      }
+    }
+    // A watched token need not be cached. Those that still are cost one lookup each.
+    this.#affectAll();
+  }
+
+  #affectAll(): void {
+    for (const secret of this.#watched.keys()) this.#affected.add(secret);
+  }
+
+  /** Returns the caches of both default policies, because a reload can return to the other one. */
+  #cached<T extends object>(keys: Readonly<Record<DefaultPolicy, string>>): T[] {
+    return Object.values(keys).flatMap(
+      (key) => this.#options.store.findResult<T>(key)?.value ?? [],
+    );
+  }
+
   /**
-   * Returns the authorizer that all tokens with these policies share. It is cached until a policy
-   * changes, or until all those tokens are deleted.
+   * Returns the authorizer that all tokens with these policies share. It is cached until one of
+   * them changes, or until all those tokens are deleted.
    *
    * @param key identifies the policies
    */
@@ -328,17 +391,15 @@ export class TokenResolver implements PermissionSource {
       this.#resolved().value.bySecret.clear();
     }
     const authorizer = createAuthorizer(policies, this.#options.defaultPolicy());
-    cached.byPolicies.set(key, { authorizer, ruleCount, secrets: new Set([secret]) });
+    const policyIds = policies.map(({ id }) => foldCase(id));
+    cached.byPolicies.set(key, { authorizer, policyIds, ruleCount, secrets: new Set([secret]) });
     cached.ruleCount += ruleCount;
     return authorizer;
   }
 
   #authorizers(): Authorizers {
     const { store, defaultPolicy } = this.#options;
-    return store.read<Authorizers>(AUTHORIZERS[defaultPolicy()], ({ acl }) => {
-      acl.policy("");
-      return { byPolicies: new Map(), ruleCount: 0 };
-    }).value;
+    return store.read(AUTHORIZERS[defaultPolicy()], noAuthorizers).value;
   }
 
   /**
@@ -360,7 +421,8 @@ export class TokenResolver implements PermissionSource {
   #watch(): void {
     if (this.#isWatching || this.#watched.size === 0) return;
     this.#isWatching = true;
-    this.#resolved().addWaiter({
+    // The listeners are called only after the commit, when no cached result is outdated.
+    this.#options.store.read("access\0changes", dependOnAcls).addWaiter({
       wake: () => {
         this.#isWatching = false;
         this.#notifyListeners();
@@ -370,7 +432,10 @@ export class TokenResolver implements PermissionSource {
   }
 
   #notifyListeners(): void {
-    for (const [secret, watched] of this.#watched) {
+    for (const secret of this.#affected) {
+      this.#affected.delete(secret);
+      const watched = this.#watched.get(secret);
+      if (watched === undefined) continue;
       let reason: RollcallError | undefined;
       try {
         this.#resolveHere(secret);
@@ -387,13 +452,13 @@ export class TokenResolver implements PermissionSource {
   }
 }
 
-const noResolvedTokens = ({ acl }: ReadView): Resolved => {
-  // These reads only make the cached result depend on the tables of tokens, policies and roles.
-  acl.tokenBySecret("");
-  acl.policy("");
-  acl.role("");
-  return { bySecret: new Map() };
-};
+const noResolvedTokens = (): Resolved => ({ bySecret: new Map() });
+const noAuthorizers = (): Authorizers => ({ byPolicies: new Map(), ruleCount: 0 });
+
+function dependOnAcls(view: ReadView): object {
+  for (const name of ["aclTokens", "aclPolicies", "aclRoles"] as const) view.table(name);
+  return {};
+}
 
 /** Replaces the anonymous token until it is replicated. */
 const NO_PERMISSIONS: AclToken = { ...ZERO_TOKEN, AccessorID: ANONYMOUS_ACCESSOR_ID };

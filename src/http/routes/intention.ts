@@ -199,7 +199,7 @@ async function matchIntentions(request: HttpRequest): Promise<HttpResponse> {
   // later.
   if (By === "destination") {
     const cached = authorizationQuery(request, query.Names);
-    request.context.cache.discardOlder("Intention.Match", cached, meta.Index);
+    request.context.cache.discardOlder("Intention.Match", cached, reply);
   }
   const found = names.map((name, i) => {
     const matches = value.Matches[i] ?? [];

@@ -365,12 +365,15 @@ test("passes a wait on to the servers if the result is too large for the cache",
 
 test("discards a result that is older than one that a client has seen", async () => {
   using cache = startCache();
-  const discardOlder = (index: number): number => {
-    cache.inner.discardOlder("Catalog.NodeServices", { ...DEFAULT_QUERY, Node: "a" }, index);
+  const discardOlder = (Index: number, value: object = { isChanged: true }): number => {
+    const received = { value, meta: { Index, KnownLeader: true, LastContactMs: 0 } };
+    cache.inner.discardOlder("Catalog.NodeServices", { ...DEFAULT_QUERY, Node: "a" }, received);
     return cache.resultCount();
   };
   await cache.read("a");
-  expect([1, 2, 3].map(discardOlder)).toEqual([1, 0, 0]);
+  // An equal result stays, because it must serve during an outage.
+  expect(discardOlder(2, {})).toBe(1);
+  expect([1, 2, 3].map((index) => discardOlder(index))).toEqual([1, 0, 0]);
 });
 
 test("stores no result that arrives after it was closed", async () => {

@@ -20,7 +20,7 @@ import { ALLOW_ALL, type PermissionSource, type ResolvedToken } from "../../acl/
 import type { RuntimeConfig } from "../../config/index.ts";
 import { reasonOf, RollcallError } from "../../errors/index.ts";
 import { memoryUpTo, type MemoryBudget } from "../../limits/index.ts";
-import { oncePer } from "../../model/index.ts";
+import { oncePer, sameRecord } from "../../model/index.ts";
 import {
   backoffMs,
   clientOfToken,
@@ -34,6 +34,7 @@ import {
 } from "../../platform/index.ts";
 import { isOutage, serverFaultOf } from "../call-failure.ts";
 import { LastReply, type Wait } from "./last-reply.ts";
+import type { Instances } from "../methods/health.ts";
 import type { Answer, QueryOptions } from "../methods/query.ts";
 import { METHODS, type Delegate, type MethodName, type Methods } from "../methods/table.ts";
 
@@ -146,6 +147,7 @@ export class AgentCache implements Disposable {
   readonly #outages = new Map<string, AbortController>();
   /** The tokens whose results with other permissions were discarded. */
   readonly #compared = new WeakSet<ResolvedToken>();
+  readonly #sizeOfInstance = oncePer((instance: object) => memoryUpTo(instance, this.maxBytes));
   readonly maxBytes: number;
   saved: SavedResults | undefined;
   /** The timer of `#checkEntries`. It starts when the first result is cached. */
@@ -215,11 +217,18 @@ export class AgentCache implements Disposable {
   }
 
   /**
-   * Discards a result whose index is lower than one that a client has received by another query.
+   * Discards a result that is older than one that a client has received by another query. A lower
+   * index alone does not show that, because writes of other records raise the index too.
    */
-  discardOlder<M extends MethodName>(method: M, args: Methods[M]["args"], index: number): void {
+  discardOlder<M extends MethodName>(
+    method: M,
+    args: Methods[M]["args"],
+    received: Answer<object>,
+  ): void {
     const entry = this.#entries.peek(queryOf(method, args).key);
-    if (entry !== undefined && indexOf(entry.last.reply) < index) this.#delete(entry);
+    if (entry === undefined) return;
+    const { value, meta } = entry.last.reply as Answer<object>;
+    if (meta.Index < received.meta.Index && !sameRecord(value, received.value)) this.#delete(entry);
   }
 
   /** Yields the results, least recently used first. The caller may wait between them. */
@@ -539,7 +548,15 @@ export class AgentCache implements Disposable {
    * memory that the state store has replaced.
    */
   #sizeOf({ args }: Entry, reply: unknown): number {
-    return ENTRY_BYTES + memoryUpTo([reply, args], this.maxBytes);
+    const { value } = reply as Partial<Answer<Partial<Instances>>>;
+    if (!value?.Nodes) return ENTRY_BYTES + memoryUpTo([reply, args], this.maxBytes);
+    // A refresh keeps the objects of the unchanged instances, so each is measured only once.
+    let sizeBytes = ENTRY_BYTES + memoryUpTo([{ ...value, Nodes: [] }, args], this.maxBytes);
+    for (const instance of value.Nodes) {
+      if (sizeBytes > this.maxBytes) break;
+      sizeBytes += this.#sizeOfInstance(instance);
+    }
+    return sizeBytes;
   }
 
   #delete(entry: Entry | undefined): void {

@@ -227,13 +227,8 @@ test("evaluates equal blocking queries once", async () => {
   const answers = await platform.clock.until(Promise.all(replies));
   expect(new Set(answers.map((answer) => answer.value)).size).toBe(1);
   expect(answers[0]?.value.Nodes).toHaveLength(2);
-  expect(evaluations(reads)).toBe(2);
+  expect(reads.mock.calls.filter(([key]) => key.startsWith("Health."))).toHaveLength(2);
 });
-
-/** Returns the number of distinct values, and so of evaluations. */
-function evaluations(reads: { mock: { results: { value?: unknown }[] } }): number {
-  return new Set(reads.mock.results.map((result) => result.value)).size;
-}
 
 test("returns index 1 when its node is deleted", async () => {
   const { delegate, apply } = startEndpoints();

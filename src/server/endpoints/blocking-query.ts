@@ -11,6 +11,7 @@ import {
   type CachedResult,
   type IndexView,
   type ResultWaiter,
+  type Store,
 } from "../state/index.ts";
 import { metaOf, type EndpointContext, type HandlerContext } from "./handler.ts";
 import { longReadsOf, stepsOf, type Evaluate, type LongResult } from "./long-reads.ts";
@@ -35,6 +36,12 @@ export interface Query<T extends object> {
   readonly watchedTable?: "services" | undefined;
 }
 
+type QueryOf<A, T extends object> = (
+  args: A,
+  caller: ResolvedToken | undefined,
+  store: Store,
+) => Query<T>;
+
 /** Joins the parts of a cache key so that different parts never result in the same key. */
 export const cacheKeyOf = (...parts: readonly string[]): string =>
   parts.map(escapeKeyPart).join("\0");
@@ -47,18 +54,16 @@ export const cacheKeyOf = (...parts: readonly string[]): string =>
  *   must not depend on records that the caller may not read, or its result would tell what they
  *   contain
  */
-export function queryHandler<A extends QueryOptions, T extends object>(
-  queryOf: (args: A, caller: ResolvedToken | undefined) => Query<T>,
-) {
+export function queryHandler<A extends QueryOptions, T extends object>(queryOf: QueryOf<A, T>) {
   const compiled = new WeakMap<
     A,
-    { readonly caller: ResolvedToken | undefined; readonly query: Query<T> }
+    Readonly<{ caller: ResolvedToken | undefined; store: Store; query: Query<T> }>
   >();
-  const compile = (args: A, caller: ResolvedToken | undefined): Query<T> => {
+  const compile: QueryOf<A, T> = (args, caller, store) => {
     const known = compiled.get(args);
-    if (known !== undefined && known.caller === caller) return known.query;
-    const query = queryOf(args, caller);
-    if (Object.isFrozen(args)) compiled.set(args, { caller, query });
+    if (known?.store === store && known.caller === caller) return known.query;
+    const query = queryOf(args, caller, store);
+    if (Object.isFrozen(args)) compiled.set(args, { caller, store, query });
     return query;
   };
   return (
@@ -66,7 +71,8 @@ export function queryHandler<A extends QueryOptions, T extends object>(
     args: A,
     signal: AbortSignal | undefined,
     caller?: ResolvedToken,
-  ): Answer<T> | Promise<Answer<T>> => run(context, compile(args, caller), args, signal);
+  ): Answer<T> | Promise<Answer<T>> =>
+    run(context, compile(args, caller, context.store), args, signal);
 }
 
 /**
@@ -74,10 +80,10 @@ export function queryHandler<A extends QueryOptions, T extends object>(
  * nothing but the catalog of that peer.
  */
 export const catalogQueryHandler = <A extends PeerQuery, T extends object>(
-  queryOf: (args: A, caller: ResolvedToken | undefined) => Query<T>,
+  queryOf: QueryOf<A, T>,
 ) =>
-  queryHandler((args: A, caller): Query<T> => {
-    const query = queryOf(args, caller);
+  queryHandler((args: A, caller, store): Query<T> => {
+    const query = queryOf(args, caller, store);
     const { PeerName } = args;
     if (!PeerName) return query;
     return {

@@ -37,8 +37,8 @@ import { FilterCache, readableFilter } from "./list-options.ts";
 const filters = new FilterCache(CONFIG_ENTRIES["service-defaults"], (caller) => caller);
 
 /**
- * The index of all queries for config entries. As in Consul, a change of any entry ends the
- * blocking queries for all of them.
+ * The index of all queries for config entries. As in Consul, a change of any entry raises it, but
+ * ends only the blocking queries that have read that entry.
  */
 const RESULT = {
   index: (indexes: IndexView): number => indexes.index(indexRow.configEntries),
@@ -216,7 +216,7 @@ const discoveryChain = queryHandler((args: Methods["DiscoveryChain.Get"]["args"]
       const request = {
         service: Name,
         datacenter: EvaluateInDatacenter,
-        trustDomain: view.ca.publicRoots().TrustDomain,
+        trustDomain: view.ca.trustDomain(),
         overrides,
       };
       const chain = compileDiscoveryChain(request, view.configEntries.find);

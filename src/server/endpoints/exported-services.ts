@@ -70,8 +70,8 @@ export function exportsOf(view: ReadView, peer: string, datacenter: string): Exp
   if (names === undefined) return { services: [], chains: [] };
   const services = expand(view, names);
   const withChain = chainNames(view);
-  const ofProxies = view
-    .allMeshInstances()
+  const ofProxies = services
+    .flatMap((name) => view.meshInstances(name))
     .map(({ Service }) => Service.Proxy.DestinationServiceName || Service.Service);
   const ofGateways = view.configEntries
     .list("terminating-gateway")

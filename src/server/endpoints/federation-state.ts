@@ -3,7 +3,7 @@
  * the primary one.
  */
 import { refused } from "../../errors/index.ts";
-import { foldCase, type CheckServiceNode } from "../../model/index.ts";
+import type { CheckServiceNode } from "../../model/index.ts";
 import { federationStateCommand, indexRow, type IndexView, type ReadView } from "../state/index.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
@@ -23,10 +23,7 @@ export const federationStateHandlers: Handlers<"FederationState"> = {
   },
   "FederationState.Get": queryHandler(({ Name }) => ({
     cacheKey: cacheKeyOf("FederationState.Get", Name),
-    evaluate: (view) => {
-      const states = view.federationStates();
-      return { State: states.find((one) => foldCase(one.Datacenter) === foldCase(Name)) ?? null };
-    },
+    evaluate: (view) => ({ State: view.federationState(Name) ?? null }),
     index,
   })),
   "FederationState.List": queryHandler(() => ({

@@ -66,7 +66,7 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
     const isInMesh = view.meshInstances(name).length > 0;
     return isInMesh && protocolOf(view.configEntries.find, name) === wildcard.Protocol;
   }
-  const typical = view.instances(name).filter(({ Service }) => Service.Kind === "");
+  const typical = view.registrations(name).filter(({ Service }) => Service.Kind === "");
   return typical.some(({ Service }) => !Service.Connect.Native) || isDestination(view, name);
 }
 
@@ -74,14 +74,10 @@ function isCovered(view: ReadView, wildcard: GatewayService, name: string): bool
  * Adds `ServiceKind` to a service of a terminating gateway. Consul also sets the kind `service` for
  * other gateways and for wildcards, but only if the service registers after the entry was written.
  */
-function withServiceKind(
-  view: ReadView,
-  one: GatewayService,
-  registered: ReadonlySet<string>,
-): GatewayService {
+function withServiceKind(view: ReadView, one: GatewayService): GatewayService {
   if (one.GatewayKind !== "terminating-gateway") return one;
   const { Name } = one.Service;
-  if (registered.has(foldCase(Name))) {
+  if (view.registrations(Name).length > 0) {
     return one.FromWildcard ? one : { ...one, ServiceKind: "service" };
   }
   return isDestination(view, Name) ? { ...one, ServiceKind: "destination" } : one;
@@ -103,7 +99,6 @@ function oncePerProtocol<T>(compute: (wildcard: GatewayService) => T): typeof co
 
 /** Returns the services of an ingress or terminating gateway, sorted by name and port. */
 export function servicesOfGateway(view: ReadView, gateway: string): readonly GatewayService[] {
-  view.dependOnCatalog();
   const { find } = view.configEntries;
   const entries = [find("ingress-gateway", gateway), find("terminating-gateway", gateway)];
   const declared = entries.flatMap((entry) => (entry === undefined ? [] : declaredServices(entry)));
@@ -125,10 +120,9 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
       : coveredBy(one)
           .filter((name) => !named.has(keyOf(name, one.Port)))
           .map((Name) => ({ ...one, Service: { Name }, FromWildcard: true }));
-  const registered = new Set(view.serviceNames().map(foldCase));
   const services: GatewayService[] = [];
   for (const one of declared) {
-    for (const service of expand(one)) services.push(withServiceKind(view, service, registered));
+    for (const service of expand(one)) services.push(withServiceKind(view, service));
     // Each wildcard repeats the whole catalog, so the result must be limited.
     if (services.length > LIMITS.repeated_mesh_records.value) {
       const text = "the gateway has too many services: use wildcards on fewer listeners";
@@ -142,13 +136,12 @@ export function servicesOfGateway(view: ReadView, gateway: string): readonly Gat
 
 /** Returns the instances of the gateways that lead to a service. */
 export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): ServiceRecord[] {
-  view.dependOnCatalog();
   const coversService = oncePerProtocol((wildcard) => isCovered(view, wildcard, service));
   const folded = foldCase(service);
   const leadsToService = (one: GatewayService): boolean =>
     one.Service.Name === ALL ? coversService(one) : foldCase(one.Service.Name) === folded;
   return view.configEntries
-    .list(kind)
+    .gatewaysFor(kind, service)
     .filter((entry) => declaredServices(entry).some(leadsToService))
     .flatMap(({ Name }) => view.instances(Name).filter(({ Service }) => Service.Kind === kind));
 }
@@ -157,9 +150,15 @@ export function gatewaysOf(view: ReadView, kind: GatewayKind, service: string): 
  * Returns everything through which the mesh reaches a service: its proxies, native instances and
  * terminating gateways.
  */
-export const connectInstances = (view: ReadView, service: string): ServiceRecord[] => [
-  ...view.meshInstances(service),
-  ...gatewaysOf(view, "terminating-gateway", service),
+export function connectInstances(view: ReadView, service: string): ServiceRecord[] {
+  const instances = view.meshInstances(service);
+  for (const name of namesOf(instances)) view.dependOnService(name);
+  return [...instances, ...gatewaysOf(view, "terminating-gateway", service)];
+}
+
+/** Returns the distinct names under which instances are registered. */
+export const namesOf = (instances: readonly ServiceRecord[]): readonly string[] => [
+  ...new Set(instances.map(({ Service }) => Service.Service)),
 ];
 
 /**
@@ -172,8 +171,8 @@ export const gatewayIndex = (indexes: IndexView, ...rows: readonly string[]): nu
     : indexes.index(indexRow.gatewayServices, indexRow.configEntries, ...rows);
 
 /**
- * Returns the index of a result that follows from `connectInstances` and these rows. It covers the
+ * Returns the index of a result that follows from `connectInstances` and their nodes. It covers the
  * config entries, because they decide which destinations the wildcard of a gateway covers.
  */
-export const connectIndex = (indexes: IndexView, ...rows: readonly string[]): number =>
-  Math.max(indexes.index(indexRow.nodes, indexRow.services, ...rows), gatewayIndex(indexes));
+export const connectIndex = (indexes: IndexView): number =>
+  Math.max(indexes.index(indexRow.nodes, indexRow.services), gatewayIndex(indexes));

@@ -15,11 +15,24 @@ import {
   type NodeMetaQuery,
 } from "../../rpc/index.ts";
 import { canReadCheck, canReadInstance } from "../access/index.ts";
-import { indexRow, type IndexView, type ReadView, type ServiceRecord } from "../state/index.ts";
+import {
+  indexRow,
+  type IndexView,
+  type ReadView,
+  type ServiceRecord,
+  type Store,
+} from "../state/index.ts";
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
-import { connectIndex, connectInstances, gatewayIndex, gatewaysOf } from "./gateway-services.ts";
+import {
+  connectIndex,
+  connectInstances,
+  gatewayIndex,
+  gatewaysOf,
+  namesOf,
+} from "./gateway-services.ts";
 import type { Handlers } from "./handler.ts";
-import { joinInstances } from "./instance-join.ts";
+import { joinInstances, reusingJoin } from "./instance-join.ts";
+import { stepsOf } from "./long-reads.ts";
 import {
   FilterCache,
   metaCacheKey,
@@ -38,7 +51,7 @@ const checkFilters = new FilterCache(HealthCheckSchema);
 export function serviceNodesQuery(
   args: HealthServiceQuery,
   caller: ResolvedToken | undefined,
-  join = joinInstances,
+  store: Store,
 ): Query<Instances> {
   const row = indexRow.service(args.ServiceName);
   const indexOfExisting = withCentralConfigIndex(args, (indexes) => indexes.index(row));
@@ -47,36 +60,62 @@ export function serviceNodesQuery(
   );
   const instances = (view: ReadView) => view.instances(args.ServiceName);
   return {
-    ...instancesQuery("Health.ServiceNodes", args, caller, instances, join),
+    ...instancesQuery("Health.ServiceNodes", args, caller, instances, store),
     // Each DNS query needs the index. A result with an instance proves that the service exists,
     // which saves a search.
     index: (indexes, { Nodes }) => (Nodes.length > 0 ? indexOfExisting : indexOfAny)(indexes),
   };
 }
 
+/** The index rows of the services that a result of `connectNodesQuery` was selected from. */
+const rowsOfResults = new WeakMap<Instances, readonly string[]>();
+
 /**
  * Returns the query of `Health.ConnectNodes`. It selects by tags, as Consul does for blocking and
- * cached queries. Its index covers all services, because any of them can be a proxy for this
- * service.
+ * cached queries. Its index covers the checks of these instances only, but the registrations of all
+ * services: a proxy that leaves the result takes the row of its own name with it.
  */
 export function connectNodesQuery(
   args: HealthServiceQuery,
   caller: ResolvedToken | undefined,
-  join = joinInstances,
+  store: Store,
 ): Query<Instances> {
   const instances = (view: ReadView) => connectInstances(view, args.ServiceName);
+  const { cacheKey, evaluate } = instancesQuery(
+    "Health.ConnectNodes",
+    args,
+    caller,
+    instances,
+    store,
+  );
+  const indexOfAll = withCentralConfigIndex(args, connectIndex);
   return {
-    ...instancesQuery("Health.ConnectNodes", args, caller, instances, join),
-    index: withCentralConfigIndex(args, (indexes) => connectIndex(indexes, indexRow.checks)),
+    cacheKey,
+    evaluate: (view) => withRows(stepsOf(evaluate, view), namesOf(instances(view))),
+    index: (indexes, value) => {
+      let index = indexOfAll(indexes);
+      for (const row of rowsOfResults.get(value) ?? []) index = Math.max(index, indexes.index(row));
+      return index;
+    },
   };
+}
+
+function* withRows(steps: Steps<Instances>, names: readonly string[]): Steps<Instances> {
+  const value = yield* steps;
+  rowsOfResults.set(value, names.map(indexRow.service));
+  return value;
 }
 
 export const healthHandlers: Handlers<"Health"> = {
   "Health.ServiceNodes": catalogQueryHandler(serviceNodesQuery),
   "Health.ConnectNodes": catalogQueryHandler(connectNodesQuery),
-  "Health.IngressNodes": catalogQueryHandler((args, caller) => ({
-    ...instancesQuery("Health.IngressNodes", { ...args, ServiceTags: [] }, caller, (view) =>
-      gatewaysOf(view, "ingress-gateway", args.ServiceName),
+  "Health.IngressNodes": catalogQueryHandler((args, caller, store) => ({
+    ...instancesQuery(
+      "Health.IngressNodes",
+      { ...args, ServiceTags: [] },
+      caller,
+      (view) => gatewaysOf(view, "ingress-gateway", args.ServiceName),
+      store,
     ),
     index: (indexes) => gatewayIndex(indexes, indexRow.nodes, indexRow.services, indexRow.checks),
   })),
@@ -107,7 +146,7 @@ function instancesQuery(
   args: HealthServiceQuery,
   caller: ResolvedToken | undefined,
   instances: (view: ReadView) => ServiceRecord[],
-  join = joinInstances,
+  store: Store,
 ): Omit<Query<Instances>, "index"> {
   const { matches, filterKey } = readableFilter<CheckServiceNode>(
     instanceFilters,
@@ -128,8 +167,10 @@ function instancesQuery(
       nearNodeOf(args),
       centralConfigKeyOf(args, caller),
     ),
-    evaluate: (view) =>
-      listInstances(view, instances(view), args, { caller, nodes, matches, join }),
+    evaluate: (view) => {
+      const join = args.PeerName ? joinInstances : reusingJoin(store);
+      return listInstances(view, instances(view), args, { caller, nodes, matches, join });
+    },
   };
 }
 

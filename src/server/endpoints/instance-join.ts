@@ -4,14 +4,14 @@
  */
 import { forEachInSteps, mapInSteps, type Steps } from "../../collections/index.ts";
 import { requireReplyFits } from "../../limits/index.ts";
-import { foldCase, type CheckServiceNode, type HealthCheck, type Node } from "../../model/index.ts";
 import {
-  indexRow,
-  type ReadView,
-  type RecordChange,
-  type ServiceRecord,
-  type Tables,
-} from "../state/index.ts";
+  foldCase,
+  oncePer,
+  type CheckServiceNode,
+  type HealthCheck,
+  type Node,
+} from "../../model/index.ts";
+import { indexRow, type ReadView, type ServiceRecord, type Store } from "../state/index.ts";
 
 export class InstanceJoin {
   readonly #view: ReadView;
@@ -60,51 +60,69 @@ export function* joinInstances(
 }
 
 /**
- * Records which nodes have changed, so that a change of one instance does not join a whole service
- * again.
+ * Returns the Raft index of the last change of each node or its checks, from the first call on. A
+ * changed instance needs no such index, because it is another record.
  */
-export class NodeChanges {
-  /**
-   * The Raft index of the last change of a node or its checks. A changed instance is another
-   * record anyway.
-   */
-  readonly #changedAt = new WeakMap<Node, number>();
+const nodeChangesOf = oncePer((store: Store) => {
+  const changedAt = new WeakMap<Node, number>();
+  store.observe({
+    applied({ nodes, checks }, index, changes) {
+      for (const { table, previous, next } of changes) {
+        let node = table === nodes ? (previous as Node | undefined) : undefined;
+        if (table === checks) node = nodes.get(foldCase(((next ?? previous) as HealthCheck).Node));
+        if (node !== undefined) changedAt.set(node, index);
+      }
+      return false;
+    },
+    restored() {},
+  });
+  return changedAt;
+});
 
-  add({ nodes, checks }: Tables, index: number, changes: readonly RecordChange[]): void {
-    for (const { table, previous, next } of changes) {
-      let node = table === nodes ? (previous as Node | undefined) : undefined;
-      if (table === checks) node = nodes.get(foldCase(((next ?? previous) as HealthCheck).Node));
-      if (node !== undefined) this.#changedAt.set(node, index);
+interface Joined {
+  readonly instance: CheckServiceNode;
+  /** The index of the nodes and checks at the time of the join. */
+  readonly index: number;
+}
+
+const noJoins = () => ({ joined: new WeakMap<ServiceRecord, Joined>() });
+
+/**
+ * Returns a `joinInstances` for one evaluation, which reuses the unchanged instances of earlier
+ * ones. So a change of one instance does not join a whole service again. The instances must be
+ * local, and the view must depend on their services.
+ */
+export function reusingJoin(store: Store): typeof joinInstances {
+  const changedAt = nodeChangesOf(store);
+  // The store drops this result after a restore, and when no read has needed it for some time.
+  const { joined } = store.read("joined instances", noJoins).value;
+  return (view, records) => rejoin(view, records, joined, changedAt);
+}
+
+function* rejoin(
+  view: ReadView,
+  records: readonly ServiceRecord[],
+  joined: WeakMap<ServiceRecord, Joined>,
+  changedAt: WeakMap<Node, number>,
+): Steps<readonly CheckServiceNode[]> {
+  const index = view.index(indexRow.nodes, indexRow.checks);
+  const join = new InstanceJoin(view);
+  const instances: CheckServiceNode[] = [];
+  let checkCount = 0;
+  yield* forEachInSteps(records, (record) => {
+    let known = joined.get(record);
+    // The view of a long read can be older than the last join.
+    if (
+      known === undefined ||
+      known.index > index ||
+      known.index < (changedAt.get(known.instance.Node) ?? 0)
+    ) {
+      const instance = join.get(record);
+      if (instance === undefined) return;
+      joined.set(record, (known = { instance, index }));
     }
-  }
-
-  /**
-   * Returns a `joinInstances` that reuses the unchanged instances of its previous call.
-   *
-   * @param signal must abort as soon as the store has a change that `add` does not get, such as a
-   *   restore
-   */
-  newJoin(signal: AbortSignal): typeof joinInstances {
-    let joined = new Map<ServiceRecord, CheckServiceNode>();
-    let joinedAt = 0;
-    const changedAt = this.#changedAt;
-    return function* (view, records) {
-      // A long read can outlast its feed, because other callers share it.
-      if (signal.aborted) return yield* joinInstances(view, records);
-      const join = new InstanceJoin(view);
-      const next = new Map<ServiceRecord, CheckServiceNode>();
-      let checkCount = 0;
-      yield* forEachInSteps(records, (record) => {
-        const known = joined.get(record);
-        const isCurrent = known !== undefined && (changedAt.get(known.Node) ?? 0) <= joinedAt;
-        const instance = isCurrent ? known : join.get(record);
-        if (instance === undefined) return;
-        requireReplyFits((checkCount += instance.Checks?.length ?? 0));
-        next.set(record, instance);
-      });
-      // The view of a long read can be older than the last change.
-      [joined, joinedAt] = [next, view.index(indexRow.nodes, indexRow.checks)];
-      return [...next.values()];
-    };
-  }
+    requireReplyFits((checkCount += known.instance.Checks?.length ?? 0));
+    instances.push(known.instance);
+  });
+  return instances;
 }

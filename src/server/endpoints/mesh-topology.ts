@@ -67,13 +67,10 @@ const index = (indexes: IndexView): number =>
 const peeredUpstreams = queryHandler(() => ({
   cacheKey: cacheKeyOf("Internal.PeeredUpstreams"),
   evaluate: (view) => ({
-    Services: view
-      .servicesWithVirtualIp()
-      .filter(({ Peer }) => Peer !== "")
-      .map((one) => ({
-        ...one,
-        VirtualIP: view.virtualIp(one.ServiceName.Name, one.Peer)?.address ?? "",
-      })),
+    Services: view.servicesWithVirtualIp("imported").map((one) => ({
+      ...one,
+      VirtualIP: view.virtualIp(one.ServiceName.Name, one.Peer)?.address ?? "",
+    })),
   }),
   index: (indexes) => indexes.index(indexRow.virtualIps),
 }));
@@ -81,9 +78,7 @@ const peeredUpstreams = queryHandler(() => ({
 export const topologyHandlers = {
   "Internal.IntentionUpstreams": upstreamsHandler("Internal.IntentionUpstreams", (view) => [
     ...view.serviceNames(""),
-    ...view
-      .servicesWithVirtualIp()
-      .flatMap(({ Peer, ServiceName }) => (Peer === "" ? [ServiceName.Name] : [])),
+    ...view.servicesWithVirtualIp("local").map(({ ServiceName }) => ServiceName.Name),
   ]),
   "Internal.IntentionUpstreamsDestination": upstreamsHandler(
     "Internal.IntentionUpstreamsDestination",

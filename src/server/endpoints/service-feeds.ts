@@ -25,7 +25,6 @@ import type { RecordChange, StoreObserver, Tables } from "../state/index.ts";
 import { queryHandler } from "./blocking-query.ts";
 import type { EndpointContext, HandlerContext } from "./handler.ts";
 import { connectNodesQuery, serviceNodesQuery } from "./health.ts";
-import { NodeChanges } from "./instance-join.ts";
 import { TimerBuckets } from "./timer-buckets.ts";
 
 /**
@@ -113,7 +112,6 @@ export class ServiceFeeds implements StoreObserver, Disposable {
   readonly #context: HandlerContext;
   readonly #memory: MemoryBudget;
   readonly #requestCommits: RequestCommits;
-  readonly #nodeChanges = new NodeChanges();
   readonly #feeds = new Map<string, Feed>();
   readonly #observation: Disposable;
   readonly #accessCheck: Job = {
@@ -245,9 +243,8 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     });
   }
 
-  applied(tables: Tables, index: number, changes: readonly RecordChange[]): boolean {
+  applied(tables: Tables, _index: number, changes: readonly RecordChange[]): boolean {
     if (this.#feeds.size === 0) return false;
-    this.#nodeChanges.add(tables, index, changes);
     const { aclTokens, aclPolicies, aclRoles } = tables;
     const isOfAcls = ({ table }: RecordChange): boolean =>
       table === aclTokens || table === aclPolicies || table === aclRoles;
@@ -339,7 +336,7 @@ export class ServiceFeeds implements StoreObserver, Disposable {
     const { clock, scheduler } = this.#context.platform;
     const queryOf = subject.Connect ? connectNodesQuery : serviceNodesQuery;
     const args = { ...ALL_INSTANCES, ServiceName: subject.ServiceName };
-    const query = queryOf(args, undefined, this.#nodeChanges.newJoin(signal));
+    const query = queryOf(args, undefined, this.#context.store);
     const handle = queryHandler(() => query);
     const read = (MinQueryIndex: number) =>
       handle(this.#context, { ...args, MinQueryIndex }, signal);

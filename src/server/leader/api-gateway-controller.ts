@@ -5,12 +5,16 @@
 import type { BindingWrite } from "../../mesh/api-gateway/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import { timeAt } from "../../encoding/go/index.ts";
-import type { Command } from "../../model/index.ts";
+import { CONFIG_ENTRIES, type Command, type ConfigEntryKind } from "../../model/index.ts";
 import { onThreads, pause, type Logger, type Platform } from "../../platform/index.ts";
 import { configEntryCommand, entryStatusCommand, type Store } from "../state/index.ts";
 import { isRefusal } from "./copy-entries.ts";
 
 const KINDS = ["api-gateway", "bound-api-gateway", "http-route", "tcp-route"] as const;
+/** The kinds that may affect a binding. Intentions, which change most often, do not. */
+const BOUND_KINDS = (Object.keys(CONFIG_ENTRIES) as ConfigEntryKind[]).filter(
+  (kind) => kind !== "service-intentions",
+);
 const RETRY_MS = 5000;
 
 interface ControllerOptions {
@@ -25,7 +29,7 @@ interface ControllerOptions {
   readonly apply: (command: Command) => Promise<void>;
 }
 
-/** Binds all routes again after each change of a config entry, until it is disposed. */
+/** Binds all routes again after each change that can affect them, until it is disposed. */
 export function controlApiGateways(options: ControllerOptions): Disposable {
   const { platform, logger, store } = options;
   const stopping = new AbortController();
@@ -34,11 +38,13 @@ export function controlApiGateways(options: ControllerOptions): Disposable {
   const run = async (): Promise<void> => {
     while (!signal.aborted) {
       try {
-        // Each write of a config entry makes this result stale, and so starts another round. That
-        // includes the writes of this round.
-        const result = store.read("API gateways", ({ configEntries }) => ({
-          isUsed: KINDS.some((kind) => configEntries.list(kind).length > 0),
-        }));
+        // Each write that makes this result stale starts another round. That includes the writes of
+        // this round.
+        const result = store.read("API gateways", ({ configEntries }) => {
+          const isUsed = KINDS.some((kind) => configEntries.storedCount(kind) > 0);
+          if (isUsed) for (const kind of BOUND_KINDS) configEntries.storedCount(kind);
+          return { isUsed };
+        });
         const { isUsed } = result.value;
         const changed = new Promise<void>((wake) => {
           const waiter = { wake };

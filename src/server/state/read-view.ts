@@ -32,9 +32,18 @@ import { ConfigEntryView } from "./mesh/config-entry-view.ts";
 import { IntentionView } from "./mesh/intention-view.ts";
 import { foldCase, joinKey, startsWith } from "./keys.ts";
 import { decodeFederationState } from "./record-decoder.ts";
+import { part } from "./record-parts.ts";
 import { PeeringView } from "./mesh/peering-view.ts";
 import { compileQuery, isTemplate } from "./query-template/query-template.ts";
-import { AUTOPILOT_KEY, counted, indexRow, virtualIpKeyOf, type ServiceRecord } from "./tables.ts";
+import {
+  AUTOPILOT_KEY,
+  counted,
+  indexRow,
+  virtualIpKeyOf,
+  type ServiceRecord,
+  type TableName,
+  type TableReader,
+} from "./tables.ts";
 import { TrackingView } from "./tracking-view.ts";
 import { dependency } from "./watch-registry.ts";
 
@@ -46,19 +55,13 @@ const ID_PREFIX = /^[0-9a-f]{2}[0-9a-f-]*$/i;
 const allKeysFrom = (first: string): readonly KeyInterval[] => [{ first, end: undefined }];
 
 export class ReadView extends TrackingView {
-  /**
-   * Size of the copies that a read has made of stored records. It adds to the size of the cached
-   * result.
-   */
-  copiedBytes = 0;
-
   node(name: string): Node | undefined {
     return this.partOf("nodes", dependency.node(foldCase(name))).get(foldCase(name));
   }
 
   /** Finds a node by its complete ID. */
   nodeById(id: string): Node | undefined {
-    return this.table("nodes").index("byId").get(foldCase(id));
+    return this.table("nodes", part.nodeId(id)).index("byId").get(foldCase(id));
   }
 
   /**
@@ -74,7 +77,7 @@ export class ReadView extends TrackingView {
     const prefix = foldCase(nameOrId);
     // Scan by the first two digits only, so that the duration of the lookup does not tell whether
     // further digits match a node that the caller may not read.
-    const byId = this.table("nodes").index("byId");
+    const byId = this.table("nodes", part.nodeId(prefix)).index("byId");
     byId.forPrefix(prefix.slice(0, 2), (node, id) => {
       if (isReadable(node.Node) && id.startsWith(prefix)) found.push(node);
       return found.length < 2;
@@ -157,12 +160,25 @@ export class ReadView extends TrackingView {
    * Connect-native instances.
    */
   meshInstances(service: string): ServiceRecord[] {
-    // The proxies are services of any name, so the result depends on all services, nodes and
-    // checks.
-    this.dependOnCatalog();
-    return this.table("services")
+    return this.table("services", part.mesh(service))
       .index("byMesh")
       .values(joinKey(foldCase(service), ""));
+  }
+  /**
+   * Returns the same as `instances`, for a result that contains neither their nodes nor their
+   * checks, and therefore does not depend on them.
+   */
+  registrations(service: string): ServiceRecord[] {
+    return this.table("services", part.service(service))
+      .index("byName")
+      .values(joinKey(foldCase(service), ""));
+  }
+  /**
+   * Makes the result depend on the nodes and checks of all instances of a service. That takes one
+   * dependency, instead of two for each node.
+   */
+  dependOnService(service: string): void {
+    this.partOf("services", dependency.row(indexRow.service(service)));
   }
   /** Returns the instances that serve any service in the mesh. */
   allMeshInstances(): ServiceRecord[] {
@@ -173,7 +189,9 @@ export class ReadView extends TrackingView {
    * count.
    */
   instancesAt(address: string): ServiceRecord[] {
-    return this.table("services").index("byAddress").values(joinKey(address, ""));
+    return this.table("services", part.address(address))
+      .index("byAddress")
+      .values(joinKey(address, ""));
   }
   /** Returns the node of an instance. */
   nodeOf({ Node, Service }: ServiceRecord): Node | undefined {
@@ -194,9 +212,8 @@ export class ReadView extends TrackingView {
   }
 
   service(node: string, id: string): ServiceRecord | undefined {
-    return this.partOf("services", dependency.nodeServices(foldCase(node))).get(
-      joinKey(foldCase(node), foldCase(id)),
-    );
+    const key = joinKey(foldCase(node), foldCase(id));
+    return this.table("services", key).get(key);
   }
   check(node: string, id: string): HealthCheck | undefined {
     return this.partOf("checks", dependency.nodeChecks(foldCase(node))).get(
@@ -349,25 +366,35 @@ export class ReadView extends TrackingView {
 
   /** Reads of tokens, policies, roles, binding rules and auth methods. */
   get acl(): AclView {
-    return new AclView((name) => this.table(name));
+    return new AclView(this.#reader());
   }
 
   /** Reads of the mesh's certificate authority. */
   get ca(): CaView {
-    return new CaView((name) => this.table(name));
+    return new CaView(this.#reader());
   }
 
   get peerings(): PeeringView {
-    return new PeeringView((name) => this.table(name));
+    return new PeeringView(this.#reader());
   }
 
   get configEntries(): ConfigEntryView {
-    return new ConfigEntryView(() => this.table("configEntries"));
+    return new ConfigEntryView(this.#reader());
   }
 
   get intentions(): IntentionView {
     const format = (): string | undefined => this.systemMetadata(SYSTEM_METADATA.intentionFormat);
-    return new IntentionView(format, (name) => this.table(name));
+    return new IntentionView(format, this.#reader());
+  }
+
+  #reader(): TableReader<TableName> {
+    return (name, key) => this.table(name, key);
+  }
+
+  federationState(datacenter: string): FederationState | undefined {
+    const key = foldCase(datacenter);
+    const record = this.table("federationStates", key).get(key);
+    return record && decodeFederationState(record);
   }
 
   /** Returns all federation states, sorted by datacenter. */
@@ -399,14 +426,17 @@ export class ReadView extends TrackingView {
     service: string,
     peer = "",
   ): Readonly<{ address: string; manual: readonly string[] }> | undefined {
-    const record = this.table("virtualIps").get(virtualIpKeyOf(peer, service));
+    const key = virtualIpKeyOf(peer, service);
+    const record = this.table("virtualIps", key).get(key);
     return record && { address: addressOfVirtualIp(record), manual: record.ManualIPs ?? [] };
   }
-  /** Returns the local and imported services that have a virtual IP. */
-  servicesWithVirtualIp(): PeeredServiceName[] {
-    return this.table("virtualIps")
+  /** Returns the local or the imported services that have a virtual IP. */
+  servicesWithVirtualIp(origin: "local" | "imported"): PeeredServiceName[] {
+    const isImported = origin === "imported";
+    return this.table("virtualIps", isImported ? part.imported : undefined)
       .rows.values()
-      .map(({ Service }) => Service);
+      .map(({ Service }) => Service)
+      .filter(({ Peer }) => (Peer !== "") === isImported);
   }
 
   autopilot(): AutopilotConfig | undefined {
@@ -419,7 +449,7 @@ export class ReadView extends TrackingView {
   }
   /** Returns one coordinate per network segment. */
   coordinatesOfNode(node: string): NodeCoordinate[] {
-    return this.table("coordinates").rows.values(joinKey(foldCase(node), ""));
+    return this.table("coordinates", part.node(node)).rows.values(joinKey(foldCase(node), ""));
   }
 
   preparedQuery(id: string): PreparedQuery | undefined {

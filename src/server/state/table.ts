@@ -31,6 +31,11 @@ export interface TableSchema<R, I extends string> {
   readonly indexes?: Readonly<Record<I, (record: R) => readonly string[]>>;
   /** The properties of a record. The table counts the records that have each. */
   readonly counted?: (record: R) => readonly Property[];
+  /**
+   * The parts of the table that a record is in, besides that of its key (record-parts.ts). Without
+   * this function, the table has no parts.
+   */
+  readonly parts?: (record: R) => readonly string[];
   /** The memory of a record without its keys, in bytes; default: `sizeOfRecord`. */
   readonly sizeOf?: (record: R) => number;
   readonly onPut?: (record: R) => void;
@@ -51,6 +56,8 @@ export class Table<R, I extends string = never> {
    * invalidates it with each change of a record, even if the command does not raise that row.
    */
   readonly dependency: string;
+  /** Whether a read can depend on a part of the table. */
+  readonly hasParts: boolean;
   readonly #schema: TableSchema<R, I>;
   readonly #primary: OrderedMap<R>;
   readonly #indexes: readonly SecondaryIndex<R, I>[];
@@ -62,6 +69,7 @@ export class Table<R, I extends string = never> {
 
   constructor(schema: TableSchema<R, I>, copyOf?: Table<R, I>) {
     this.dependency = schema.indexRow ?? schema.name ?? "";
+    this.hasParts = schema.parts !== undefined;
     this.#schema = schema;
     this.#sizeOf = schema.sizeOf ?? sizeOfRecord;
     this.#sizeBytes = copyOf?.sizeBytes ?? 0;
@@ -196,6 +204,16 @@ export class Table<R, I extends string = never> {
 
   keyOf(record: R): string {
     return this.#schema.key(record);
+  }
+  /** Returns the dependency of a read that needs only the records in one part of the table. */
+  dependencyOn(part: string): string {
+    return this.hasParts ? `${this.dependency}\0${part}` : this.dependency;
+  }
+  /** Returns the dependencies on the parts that a record is in. */
+  partsOf(record: R | undefined): readonly string[] {
+    const { key, parts } = this.#schema;
+    if (parts === undefined || record === undefined) return [];
+    return [key(record), ...parts(record)].map((part) => this.dependencyOn(part));
   }
   /** Returns the keys of a record in a secondary index, whether or not the table has the record. */
   indexKeysOf(index: I, record: R): readonly string[] {

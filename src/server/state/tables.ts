@@ -27,6 +27,7 @@ import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
 import { getIndex, getRecords, getText, OPAQUE_RECORD } from "./opaque-record.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { decodeInAdvance, decodeIntention, decodeStoredEntry } from "./record-decoder.ts";
+import { part, partsOfEntry } from "./record-parts.ts";
 import { sizeOfEntry, sizeOfOpaqueRecord, sizeOfRecord } from "./record-size.ts";
 import * as codecs from "./snapshot-codecs.ts";
 import { Table, type Property, type TableSchema } from "./table.ts";
@@ -71,13 +72,20 @@ const table = <R, X extends IndexRow, I extends string = never>(
 /**
  * Returns the schema of a table of `OpaqueRecord`s.
  *
- * @param secondaryKeyOf returns the keys in the secondary index, which leaves out ""
+ * @param secondaryKeyOf returns the keys in the secondary index, which leaves out "". Each also
+ *   names a part of the table.
+ * @param partsOf returns the other parts that a record is in
  */
 const opaque = (
   key: (record: OpaqueRecord) => string,
   secondaryKeyOf: (record: OpaqueRecord) => string | readonly string[] = () => "",
+  partsOf: (record: OpaqueRecord) => readonly string[] = () => NONE,
 ) => ({
   key,
+  parts: (record: OpaqueRecord) =>
+    partsOf(record)
+      .concat(secondaryKeyOf(record))
+      .filter((one) => one !== ""),
   indexes: {
     secondary: (record: OpaqueRecord) =>
       [secondaryKeyOf(record)].flat().filter((one) => one !== ""),
@@ -133,6 +141,7 @@ const NODES: TableRow<Node, "byId" | "byAddress", string> = {
     byId: (node) => (node.ID === "" ? [] : [foldCase(node.ID)]),
     byAddress: (node) => [joinKey(node.Address, shortNodeKeyOf(node.Node))],
   },
+  parts: (node) => [part.nodeId(node.ID)],
 };
 const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", string> = {
   indexRow: "services",
@@ -152,6 +161,11 @@ const SERVICES: TableRow<ServiceRecord, "byName" | "byMesh" | "byAddress", strin
       return addresses.map((address) => `${joinKey(address, "")}${instance}`);
     },
   },
+  parts: ({ Service }) => [
+    part.service(Service.Service),
+    ...meshNames(Service).map(part.mesh),
+    ...addressesOf(Service).map(part.address),
+  ],
   counted: ({ Service: { Service, Kind, Connect, Tags } }) => [
     [counted.kind, Service, Connect.Native ? CONNECT_NATIVE : Kind],
     ...tagProperties(Service, Tags ?? []),
@@ -216,6 +230,7 @@ export const TABLES = {
   virtualIps: table(32, "ServiceVirtualIP", codecs.VIRTUAL_IP, {
     indexRow: "service-virtual-ips",
     key: ({ Service }) => virtualIpKeyOf(Service.Peer, Service.ServiceName.Name),
+    parts: ({ Service }) => (Service.Peer === "" ? NONE : [part.imported]),
   }),
   freeVirtualIps: table(33, "FreeVirtualIP", msgpackCodec(FreeVirtualIp), {
     indexRow: undefined,
@@ -228,6 +243,7 @@ export const TABLES = {
   coordinates: table(6, "CoordinateBatchUpdate", codecs.COORDINATE, {
     indexRow: "coordinates",
     key: ({ Node, Segment }) => joinKey(foldCase(Node), Segment),
+    parts: ({ Node }) => [part.node(Node)],
   }),
   sessions: table(3, "Session", msgpackCodec(Session), {
     indexRow: "sessions",
@@ -326,6 +342,7 @@ export const TABLES = {
     ...opaque(
       (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
       (entry) => getRecords(entry, "Sources").map((source) => getText(source, "LegacyID")),
+      partsOfEntry,
     ),
     onPut: decodeInAdvance((record) => {
       const entry = decodeStoredEntry(record);
@@ -347,10 +364,12 @@ export const TABLES = {
     indexRow: "peering",
     key: ({ ID }) => foldCase(ID),
     indexes: { byName: ({ Name }) => [foldCase(Name)] },
+    parts: ({ Name }) => [foldCase(Name)],
   }),
   trustBundles: table(38, "PeeringTrustBundle", codecs.embedded(TrustBundle), {
     indexRow: "peering-trust-bundles",
     key: ({ PeerName }) => foldCase(PeerName),
+    parts: () => NONE,
   }),
   peeringSecrets: table(40, "PeeringSecrets", codecs.embedded(PeeringSecrets), {
     indexRow: undefined,
@@ -375,8 +394,11 @@ type NamedTables = {
   readonly [N in TableName]: Rows[N] extends TableSchema<infer R, infer I> ? Table<R, I> : never;
 };
 
-/** Returns one of these tables, and adds the dependency on it. */
-export type TableReader<Names extends TableName> = <N extends Names>(name: N) => Tables[N];
+/** Returns one of these tables, and adds the dependency on it, or on one of its parts. */
+export type TableReader<Names extends TableName> = <N extends Names>(
+  name: N,
+  part?: string,
+) => Tables[N];
 
 export const TABLE_NAMES = Object.keys(TABLES) as TableName[];
 

@@ -13,8 +13,18 @@ import { dependency, tablesOfNodeDependency } from "./watch-registry.ts";
  */
 const SEPARATE_DEPENDENCIES_MAX = 64;
 
+/** The number of dependencies above which a result depends on whole tables instead of parts. */
+const PARTS_MAX = 512;
+/** The estimated memory of a watched dependency on a part of a table, without its name. */
+const PART_BYTES = 256;
+
 /** The tables are private, so that the reads in the subclass `ReadView` cannot reach them. */
 export class TrackingView extends IndexView {
+  /**
+   * Size of the copies that a read has made of stored records, and of its dependencies on parts of
+   * tables. It adds to the size of the cached result.
+   */
+  copiedBytes = 0;
   readonly #tables: Tables;
   readonly #dependencies = new Set<string>();
   /** The views that `ofPeer` has returned, by the name of the peer in lower case. */
@@ -27,10 +37,20 @@ export class TrackingView extends IndexView {
     this.#tables = tables;
   }
 
-  /** Returns a table for reading. The result depends on all of its records. */
-  table<N extends TableName>(name: N): Tables[N] {
+  /**
+   * Returns a table for reading. The result depends on all of its records, unless it names a part.
+   *
+   * @param part a primary key, or one of `TableSchema.parts`. The read must not use other records.
+   */
+  table<N extends TableName>(name: N, part?: string): Tables[N] {
     const table = this.#tables[name];
-    this.#dependencies.add(table.dependency);
+    const dependencies = this.#dependencies;
+    const { size } = dependencies;
+    if (part === undefined || size >= PARTS_MAX) dependencies.add(table.dependency);
+    else if (!dependencies.has(table.dependency)) {
+      const isNew = dependencies.add(table.dependencyOn(part)).size > size;
+      if (isNew) this.copiedBytes += PART_BYTES + part.length;
+    }
     return table;
   }
 

@@ -116,8 +116,11 @@ export class WriteTx {
 
   put<R, I extends string>(table: Table<R, I>, record: R): void {
     const key = table.keyOf(record);
-    this.#undo.push({ table, key, previous: table.putAt(key, record), next: record });
+    const previous = table.putAt(key, record);
+    this.#undo.push({ table, key, previous, next: record });
     this.#invalidate(table.dependency);
+    this.#invalidateParts(table, previous);
+    this.#invalidateParts(table, record);
   }
 
   remove<R, I extends string>(table: Table<R, I>, key: string): R | undefined {
@@ -125,6 +128,7 @@ export class WriteTx {
     if (previous === undefined) return undefined;
     this.#undo.push({ table, key, previous, next: undefined });
     this.#invalidate(table.dependency);
+    this.#invalidateParts(table, previous);
     return previous;
   }
 
@@ -156,6 +160,7 @@ export class WriteTx {
   ): void {
     if (records.length > 0) this.#invalidate(table.dependency);
     for (const previous of records) {
+      this.#invalidateParts(table, previous);
       this.#undo.push({
         table,
         key: table.keyOf(previous),
@@ -225,6 +230,9 @@ export class WriteTx {
   #invalidate(name: string): void {
     if (this.peer === "") this.#changed.add(name);
     else this.#changed.add(dependency.ofPeer(foldCase(this.peer), name)).add(dependency.imported());
+  }
+  #invalidateParts<R, I extends string>(table: Table<R, I>, record: R | undefined): void {
+    if (table.hasParts) for (const name of table.partsOf(record)) this.#invalidate(name);
   }
   invalidateKey(key: string): void {
     this.#changedKeys.push(key);

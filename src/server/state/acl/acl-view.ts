@@ -15,7 +15,7 @@ import {
 import { foldCase, joinKey } from "../keys.ts";
 import { getText } from "../opaque-record.ts";
 import { recordDecoder } from "../record-decoder.ts";
-import type { Tables } from "../tables.ts";
+import type { TableReader } from "../tables.ts";
 
 const decodeToken = recordDecoder(AclToken);
 const decodePolicy = recordDecoder(AclPolicy);
@@ -26,33 +26,36 @@ const decodeAuthMethod = recordDecoder(AclAuthMethod);
 type AclTableName = "aclTokens" | "aclPolicies" | "aclRoles" | "aclBindingRules" | "aclAuthMethods";
 
 export class AclView {
-  readonly #table: (name: AclTableName) => Tables[AclTableName];
+  readonly #table: TableReader<AclTableName>;
 
   /**
    * Creates a view that reads the ACL tables through `table`.
    *
    * @param table returns a table, and adds the dependency on it
    */
-  constructor(table: (name: AclTableName) => Tables[AclTableName]) {
+  constructor(table: TableReader<AclTableName>) {
     this.#table = table;
   }
 
   token(accessorId: string): AclToken | undefined {
-    const record = this.#table("aclTokens").index("secondary").get(foldCase(accessorId));
+    const record = this.#table("aclTokens", foldCase(accessorId))
+      .index("secondary")
+      .get(foldCase(accessorId));
     return record === undefined ? undefined : this.#withCurrentLinks(decodeToken(record));
   }
   tokenBySecret(secretId: string): AclToken | undefined {
-    const record = this.#table("aclTokens").get(secretId);
+    const record = this.#table("aclTokens", secretId).get(secretId);
     return record === undefined ? undefined : this.#withCurrentLinks(decodeToken(record));
   }
   /**
    * Returns the keys of a token's roles and of all its policies, also of those that were deleted.
    */
   linksOfToken(secretId: string): string[] {
-    const token = mapped(this.#table("aclTokens").get(secretId), decodeToken);
+    const token = mapped(this.#table("aclTokens", secretId).get(secretId), decodeToken);
     const roles = token?.Roles ?? [];
     const ofRoles = roles.flatMap(
-      ({ ID }) => mapped(this.#table("aclRoles").get(foldCase(ID)), decodeRole)?.Policies ?? [],
+      ({ ID }) =>
+        mapped(this.#table("aclRoles", foldCase(ID)).get(foldCase(ID)), decodeRole)?.Policies ?? [],
     );
     return [...roles, ...ofRoles, ...(token?.Policies ?? [])].map(({ ID }) => foldCase(ID));
   }
@@ -64,10 +67,13 @@ export class AclView {
   }
 
   policy(id: string): AclPolicy | undefined {
-    return mapped(this.#table("aclPolicies").get(foldCase(id)), decodePolicy);
+    return mapped(this.#table("aclPolicies", foldCase(id)).get(foldCase(id)), decodePolicy);
   }
   policyByName(name: string): AclPolicy | undefined {
-    return mapped(this.#table("aclPolicies").index("secondary").get(foldCase(name)), decodePolicy);
+    return mapped(
+      this.#table("aclPolicies", foldCase(name)).index("secondary").get(foldCase(name)),
+      decodePolicy,
+    );
   }
   /** Returns all policies, sorted by name. */
   policies(): AclPolicy[] {
@@ -75,11 +81,11 @@ export class AclView {
   }
 
   role(id: string): AclRole | undefined {
-    const record = this.#table("aclRoles").get(foldCase(id));
+    const record = this.#table("aclRoles", foldCase(id)).get(foldCase(id));
     return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
   }
   roleByName(name: string): AclRole | undefined {
-    const record = this.#table("aclRoles").index("secondary").get(foldCase(name));
+    const record = this.#table("aclRoles", foldCase(name)).index("secondary").get(foldCase(name));
     return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
   }
   /** Returns all roles, sorted by name. */
@@ -91,7 +97,10 @@ export class AclView {
   }
 
   bindingRule(id: string): AclBindingRule | undefined {
-    return mapped(this.#table("aclBindingRules").get(foldCase(id)), decodeBindingRule);
+    return mapped(
+      this.#table("aclBindingRules", foldCase(id)).get(foldCase(id)),
+      decodeBindingRule,
+    );
   }
   /**
    * Returns the binding rules of an auth method, sorted by ID.
@@ -108,7 +117,10 @@ export class AclView {
   }
 
   authMethod(name: string): AclAuthMethod | undefined {
-    return mapped(this.#table("aclAuthMethods").get(foldCase(name)), decodeAuthMethod);
+    return mapped(
+      this.#table("aclAuthMethods", foldCase(name)).get(foldCase(name)),
+      decodeAuthMethod,
+    );
   }
   /** Returns all auth methods, sorted by name. */
   authMethods(): AclAuthMethod[] {
@@ -138,10 +150,9 @@ export class AclView {
     links: readonly AclLink[] | null,
   ): readonly AclLink[] | null {
     if (links === null || links.length === 0) return links;
-    const table = this.#table(name);
     let isCurrent = true;
     const current = links.flatMap((link) => {
-      const target = table.get(foldCase(link.ID));
+      const target = this.#table(name, foldCase(link.ID)).get(foldCase(link.ID));
       const Name = target === undefined ? undefined : getText(target, "Name");
       if (Name === link.Name) return [link];
       isCurrent = false;

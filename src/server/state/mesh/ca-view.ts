@@ -37,13 +37,18 @@ export class CaView {
     return this.#table("caRoots").rows.values().map(decodeRoot);
   }
 
+  /** Returns the trust domain of the cluster, or "" until the authority is configured. */
+  trustDomain(): string {
+    const clusterId = this.configuration()?.ClusterID ?? "";
+    return clusterId === "" ? "" : `${clusterId.toLowerCase()}.consul`;
+  }
+
   /** Returns the roots without the fields that only servers may know, such as private keys. */
   publicRoots(): CaRoots {
-    const clusterId = this.configuration()?.ClusterID ?? "";
     const Roots = this.roots().map(({ SigningKey: _key, SigningCert: _cert, ...root }) => root);
     return {
       ActiveRootID: Roots.find(({ Active }) => Active)?.ID ?? "",
-      TrustDomain: clusterId === "" ? "" : `${clusterId.toLowerCase()}.consul`,
+      TrustDomain: this.trustDomain(),
       Roots,
     };
   }

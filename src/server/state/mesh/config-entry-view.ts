@@ -1,30 +1,45 @@
 /** Reads of config entries. The store keeps them as opaque records, which are decoded once. */
-import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../../model/index.ts";
+import type {
+  ConfigEntry,
+  ConfigEntryKind,
+  ConfigEntryOf,
+  OpaqueRecord,
+} from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { decodeStoredEntry } from "../record-decoder.ts";
-import type { Tables } from "../tables.ts";
+import { part } from "../record-parts.ts";
+import type { TableReader } from "../tables.ts";
 
 export class ConfigEntryView {
-  readonly #table: () => Tables["configEntries"];
+  readonly #table: TableReader<"configEntries">;
 
-  /**
-   * Creates a view of the stored entries.
-   *
-   * @param table returns the table, and adds the dependency on it
-   */
-  constructor(table: () => Tables["configEntries"]) {
+  constructor(table: TableReader<"configEntries">) {
     this.#table = table;
   }
 
   /** The case of the name is ignored. */
   find = <K extends ConfigEntryKind>(kind: K, name: string): ConfigEntryOf<K> | undefined => {
-    const record = this.#table().get(joinKey(kind, foldCase(name)));
+    const key = joinKey(kind, foldCase(name));
+    const record = this.#table("configEntries", key).get(key);
     return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
   };
 
   /** Returns all entries of a kind, sorted by name. */
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
-    return this.#decodeAll(joinKey(kind, "")) as unknown as readonly ConfigEntryOf<K>[];
+    return decodeAll(this.#recordsOf(kind)) as unknown as readonly ConfigEntryOf<K>[];
+  }
+
+  /**
+   * Returns the entries of the gateways of a kind, for a result that uses only those which name a
+   * service or have a wildcard.
+   */
+  gatewaysFor<K extends "ingress-gateway" | "terminating-gateway">(
+    kind: K,
+    service: string,
+  ): readonly ConfigEntryOf<K>[] {
+    this.#table("configEntries", part.linked(kind, "*"));
+    const records = this.#recordsOf(kind, part.linked(kind, service));
+    return decodeAll(records) as unknown as readonly ConfigEntryOf<K>[];
   }
 
   /**
@@ -32,19 +47,20 @@ export class ConfigEntryView {
    * read is no error.
    */
   storedCount(kind: ConfigEntryKind): number {
-    return this.#table().rows.values(joinKey(kind, "")).length;
+    return this.#recordsOf(kind).length;
   }
 
   /**
    * Returns the stored entries of all kinds that this version supports, sorted by kind and name.
    */
   stored(): readonly ConfigEntry[] {
-    return this.#decodeAll("");
+    return decodeAll(this.#table("configEntries").rows.values());
   }
 
-  #decodeAll(keyPrefix: string): readonly ConfigEntry[] {
-    return this.#table()
-      .rows.values(keyPrefix)
-      .flatMap((record) => decodeStoredEntry(record) ?? []);
+  #recordsOf(kind: ConfigEntryKind, used = part.kind(kind)): readonly OpaqueRecord[] {
+    return this.#table("configEntries", used).rows.values(joinKey(kind, ""));
   }
 }
+
+const decodeAll = (records: readonly OpaqueRecord[]): readonly ConfigEntry[] =>
+  records.flatMap((record) => decodeStoredEntry(record) ?? []);

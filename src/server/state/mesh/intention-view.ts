@@ -14,7 +14,8 @@ import {
 } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { decodeIntention, decodeStoredEntry } from "../record-decoder.ts";
-import type { Tables } from "../tables.ts";
+import { part } from "../record-parts.ts";
+import type { TableReader } from "../tables.ts";
 
 const KIND = "service-intentions";
 const decodeEntry = (record: OpaqueRecord): ServiceIntentions =>
@@ -29,15 +30,14 @@ type TableName = "configEntries" | "intentions";
 
 export class IntentionView {
   readonly #format: () => string | undefined;
-  readonly #read: (table: TableName) => Tables[TableName];
+  readonly #read: TableReader<TableName>;
 
   /**
    * Creates a view that reads the intentions wherever they are stored.
    *
    * @param format returns the system metadata `intention-format`
-   * @param read returns a table, and adds the dependency on it
    */
-  constructor(format: () => string | undefined, read: (table: TableName) => Tables[TableName]) {
+  constructor(format: () => string | undefined, read: TableReader<TableName>) {
     this.#format = format;
     this.#read = read;
   }
@@ -48,11 +48,12 @@ export class IntentionView {
 
   /** Returns a stored entry. The case of the name is ignored. */
   entry(destination: string): ServiceIntentions | undefined {
-    const record = this.#read("configEntries").get(joinKey(KIND, foldCase(destination)));
+    const key = joinKey(KIND, foldCase(destination));
+    const record = this.#read("configEntries", key).get(key);
     return record && decodeEntry(record);
   }
   entryWithId(id: string): ServiceIntentions | undefined {
-    const record = this.#read("configEntries").index("secondary").get(id);
+    const record = this.#read("configEntries", id).index("secondary").get(id);
     return record && decodeEntry(record);
   }
   /**
@@ -60,7 +61,10 @@ export class IntentionView {
    * not finish.
    */
   entries(): readonly ServiceIntentions[] {
-    return this.#read("configEntries").rows.values(joinKey(KIND, "")).map(decodeEntry);
+    return this.#entries(part.kind(KIND));
+  }
+  #entries(used: string): readonly ServiceIntentions[] {
+    return this.#read("configEntries", used).rows.values(joinKey(KIND, "")).map(decodeEntry);
   }
   /** Returns the records of the legacy table, sorted by ID. */
   legacyRecords(): readonly Intention[] {
@@ -77,7 +81,7 @@ export class IntentionView {
   /** Returns the intention with this ID. Only those that were created by ID have one. */
   find(id: string): Intention | undefined {
     if (this.origin === "legacy") {
-      const record = this.#read("intentions").get(foldCase(id));
+      const record = this.#read("intentions", foldCase(id)).get(foldCase(id));
       return record && fromLegacyIntention(decodeIntention(record));
     }
     const entry = this.entryWithId(id);
@@ -107,8 +111,15 @@ export class IntentionView {
   }
   /** Returns `match` for several names, which reads the intentions once. */
   matcher(side: IntentionSide, names: readonly string[]): (name: string) => readonly Intention[] {
-    if (this.origin === "legacy" || side === "source") {
-      return intentionMatcher(this.all(), side, names);
+    if (this.origin === "legacy") return intentionMatcher(this.all(), side, names);
+    if (side === "source") {
+      // The matcher ignores the entries that name none of these sources.
+      for (const name of names) this.#read("configEntries", part.source(name));
+      return intentionMatcher(
+        this.#entries(part.source(WILDCARD)).flatMap(intentionsOf),
+        side,
+        names,
+      );
     }
     const entries = new Set([...names, WILDCARD].flatMap((name) => this.entry(name) ?? []));
     return intentionMatcher([...entries].flatMap(intentionsOf), side, names);

@@ -16,11 +16,11 @@ export class PeeringView {
   }
 
   find(name: string): Peering | undefined {
-    return this.#table("peerings").index("byName").get(foldCase(name));
+    return this.#table("peerings", foldCase(name)).index("byName").get(foldCase(name));
   }
 
   byId(id: string): Peering | undefined {
-    return this.#table("peerings").get(foldCase(id));
+    return this.#table("peerings", foldCase(id)).get(foldCase(id));
   }
 
   /** Returns all peerings, sorted by name. */
@@ -34,7 +34,7 @@ export class PeeringView {
   }
 
   trustBundle(name: string): TrustBundle | undefined {
-    return this.#table("trustBundles").get(foldCase(name));
+    return this.#table("trustBundles", foldCase(name)).get(foldCase(name));
   }
 
   /** Returns the trust bundles of all peers, sorted by the name of the peer. */

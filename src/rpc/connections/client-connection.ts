@@ -156,6 +156,8 @@ export class ClientConnection implements Disposable {
   #isRetired = false;
   #hasReply = false;
   #idleTimer: Disposable | undefined;
+  /** The time at which the last call has ended. */
+  #idleSince = 0;
   #seq = 0n;
 
   constructor(options: ClientConnectionOptions) {
@@ -219,6 +221,7 @@ export class ClientConnection implements Disposable {
   retire(): void {
     if (this.#isRetired) return;
     this.#isRetired = true;
+    this.#idleTimer?.[Symbol.dispose]();
     if (this.#calls === 0) this[Symbol.dispose]();
     else this.#idleTimer = this.#options.clock.after(RETIRED_MS, () => this[Symbol.dispose]());
   }
@@ -250,7 +253,6 @@ export class ClientConnection implements Disposable {
     server: RemoteServer,
     delta?: DeltaCall,
   ): Promise<RemoteMethods[M]["reply"]> {
-    this.#idleTimer?.[Symbol.dispose]();
     const isPrompt = !waitsForChange(args) && options.onPush === undefined;
     this.#calls += 1;
     if (isPrompt) this.#promptCalls += 1;
@@ -469,8 +471,18 @@ export class ClientConnection implements Disposable {
 
   #closeWhenIdle(): void {
     if (this.#closing.signal.aborted) return;
-    this.#idleTimer?.[Symbol.dispose]();
-    this.#idleTimer = this.#options.clock.after(IDLE_CONNECTION_MS, () => this[Symbol.dispose]());
+    this.#idleSince = this.#options.clock.now();
+    if (this.#idleTimer === undefined) this.#checkIdle();
+  }
+
+  /** Closes an idle connection at its time. One timer serves all calls until then. */
+  #checkIdle(): void {
+    const { clock } = this.#options;
+    this.#idleTimer = undefined;
+    if (this.#calls > 0) return;
+    const leftMs = this.#idleSince + IDLE_CONNECTION_MS - clock.now();
+    if (leftMs <= 0) this[Symbol.dispose]();
+    else this.#idleTimer = clock.after(Math.ceil(leftMs), () => this.#checkIdle());
   }
 }
 

@@ -109,10 +109,10 @@ export class YamuxStream implements ByteStream {
   }
 
   #sendFrame(): void {
-    const [first = new Uint8Array(), ...rest] = this.#queue;
+    const first = this.#queue[0] ?? new Uint8Array();
     const maxBytes = Math.min(this.#sendWindow, FRAME_BYTES_MAX);
     const payload = first.length <= maxBytes ? first : first.subarray(0, maxBytes);
-    if (payload === first) this.#queue = rest;
+    if (payload === first) this.#queue.shift();
     else this.#queue[0] = first.subarray(maxBytes);
     this.#sendWindow -= payload.length;
     this.#session.send(YAMUX_TYPE.data, 0, this.id, payload.length, payload);

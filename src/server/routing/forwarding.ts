@@ -299,23 +299,35 @@ const mustApplyFirst = (
 ): boolean =>
   appliedIndex < commitIndex && consistency === "default" && routingOf(method) === "by-consistency";
 
-async function callAsLeader<M extends MethodName>(
+function callAsLeader<M extends MethodName>(
   forwarding: ForwardingOptions,
   method: M,
   args: Methods[M]["args"],
   options: CallOptions,
   isRetry: boolean,
 ): Promise<Methods[M]["reply"]> {
+  const { Consistency } = args as Partial<QueryOptions>;
+  const isReady = leaderOf(forwarding, method, Consistency) === "ready";
+  return isReady && !isRetry && Consistency !== "consistent"
+    ? forwarding.local.call(method, args, options)
+    : callWhenReady(forwarding, method, args, options);
+}
+
+async function callWhenReady<M extends MethodName>(
+  forwarding: ForwardingOptions,
+  method: M,
+  args: Methods[M]["args"],
+  options: CallOptions,
+): Promise<Methods[M]["reply"]> {
   const { local, consensus, waitUntilReady } = forwarding;
   const { Consistency, MinQueryIndex = 0 } = args as Partial<QueryOptions>;
   const isApplying = mustApplyFirst(consensus, method, Consistency);
-  const mustWait = isRetry || isApplying || !forwarding.isReady() || Consistency === "consistent";
   // A new leader has not applied all committed entries yet, so calls wait for that. Writes wait
   // too, because they check sessions and lock delays against the state.
   await waitUntilReady(options.signal);
   if (Consistency === "consistent") await consensus.confirm();
   else if (isApplying) await consensus.confirm("lease");
-  if (mustWait) await waitForTurn(forwarding, method, args, options.signal);
+  await waitForTurn(forwarding, method, args, options.signal);
   // This server can lose its leadership during the wait.
   if (!forwarding.isReady()) throw new RollcallError("raft/no-leader");
   if (Consistency !== "consistent") return local.call(method, args, options);

@@ -115,3 +115,24 @@ test("reserves memory whenever the encodings have doubled, and at the end", () =
   const instanceBytes = 512 + 2 * (Added?.[0]?.Instance?.length ?? 0);
   expect(reserved).toEqual([1, 3, 4].map((count) => count * instanceBytes));
 });
+
+test("a change neither reads the other instances, nor drops them from the reserved memory", () => {
+  let readCount = 0;
+  const counting = (instance: CheckServiceNode): CheckServiceNode => ({
+    ...instance,
+    get Service() {
+      readCount += 1;
+      return instance.Service;
+    },
+  });
+  const [first, last] = [counting(A), counting(C)];
+  let reservedBytes = 0;
+  const encoder = new FeedEncoder((sizeBytes) => (reservedBytes = sizeBytes));
+  encoder.resumptionOf({ instances: [first, B, last], index: 1 }, 0, false);
+  const before = [readCount, reservedBytes];
+  const event = decode(
+    encoder.changeTo({ instances: [first, instanceOn("d"), last], index: 2 }, 1),
+  );
+  expect(event.Added?.map(({ Position }) => Position)).toEqual([1]);
+  expect([readCount, reservedBytes]).toEqual(before);
+});

@@ -79,6 +79,9 @@ interface EncodedInstance {
   readonly changedAt: number;
 }
 
+/** The encoding counts twice, because the message of a change can repeat each instance. */
+const sizeOf = ({ encoding }: EncodedInstance): number => ENCODED_BYTES + 2 * encoding.length;
+
 /**
  * Encodes the states of one feed, whose indexes increase. It encodes each version of an instance
  * once, and each change once.
@@ -86,6 +89,7 @@ interface EncodedInstance {
 export class FeedEncoder {
   readonly #reserve: (sizeBytes: number) => void;
   #encoded: readonly EncodedInstance[] = [];
+  #sizeBytes = 0;
   #index = 0;
   /** The event that leads from the previous state to the current one. */
   #change: { readonly fromIndex: number; readonly message: Uint8Array } | undefined;
@@ -140,45 +144,68 @@ export class FeedEncoder {
    */
   *advanceTo({ instances, index }: ServiceState): Steps {
     const [previous, fromIndex] = [this.#encoded, this.#index];
+    // An unchanged instance is usually the same object, so the ends of the list need no lookups.
+    const commonMax = Math.min(previous.length, instances.length);
+    let head = 0;
+    let tail = 0;
+    while (head < commonMax && previous[head]?.instance === instances[head]) head += 1;
+    while (
+      head + tail < commonMax &&
+      previous.at(-1 - tail)?.instance === instances.at(-1 - tail)
+    ) {
+      tail += 1;
+    }
+
+    let sizeBytes = this.#sizeBytes;
     const byService = new Map<CheckServiceNode["Service"], EncodedInstance>();
     const byStamp = new Map<string, EncodedInstance>();
     const removed = new Set<string>();
-    yield* forEachInSteps(previous, (one) => {
+    yield* forEachInSteps(previous.slice(head, previous.length - tail), (one) => {
+      sizeBytes -= sizeOf(one);
       byService.set(one.instance.Service, one);
       byStamp.set(one.stamp, one);
       removed.add(one.stamp);
     });
 
-    let sizeBytes = 0;
     let reservedBytes = 0;
-    const encoded = yield* mapInSteps(instances, (instance) => {
-      let one = byService.get(instance.Service);
-      if (one === undefined || !hasSameRecords(one.instance, instance)) {
-        const [encoding, stamp] = encodeInstance(instance);
-        const changedAt = fromIndex === 0 ? lastIndexOf(instance) : byStamp.get(stamp)?.changedAt;
-        one = { instance, stamp, encoding, changedAt: changedAt ?? index };
-      }
-      // The encoding counts twice, because the message of the change can repeat each instance.
-      sizeBytes += ENCODED_BYTES + 2 * one.encoding.length;
-      // Each instance repeats the checks of its node, so the encodings can be much larger than the
-      // records.
-      if (sizeBytes > 2 * reservedBytes) this.#reserve((reservedBytes = sizeBytes));
-      removed.delete(one.stamp);
-      return one;
-    });
+    const encoded = yield* mapInSteps(
+      instances.slice(head, instances.length - tail),
+      (instance) => {
+        let one = byService.get(instance.Service);
+        if (one === undefined || !hasSameRecords(one.instance, instance)) {
+          const [encoding, stamp] = encodeInstance(instance);
+          const changedAt = fromIndex === 0 ? lastIndexOf(instance) : byStamp.get(stamp)?.changedAt;
+          one = { instance, stamp, encoding, changedAt: changedAt ?? index };
+        } else if (one.instance !== instance) one = { ...one, instance };
+        sizeBytes += sizeOf(one);
+        // Each instance repeats the checks of its node, so the encodings can be much larger than
+        // the records.
+        if (sizeBytes > 2 * reservedBytes) this.#reserve((reservedBytes = sizeBytes));
+        removed.delete(one.stamp);
+        return one;
+      },
+    );
 
     this.#reserve(sizeBytes);
-    this.#encoded = encoded;
+    this.#sizeBytes = sizeBytes;
+    this.#encoded = previous.slice(0, head).concat(encoded, previous.slice(previous.length - tail));
     this.#index = index;
     this.#change = undefined;
     if (fromIndex === 0) return;
     const event = { Stamps: [...removed] };
-    this.#change = { fromIndex, message: this.#messageOf(event, (one) => byStamp.has(one.stamp)) };
+    const message = this.#messageOf(event, (one) => byStamp.has(one.stamp), encoded, head);
+    this.#change = { fromIndex, message };
   }
 
-  #messageOf(event: Partial<FeedEvent>, isKnown: (one: EncodedInstance) => boolean): Uint8Array {
-    const Added = this.#encoded.flatMap((one, Position) =>
-      isKnown(one) ? [] : { Position, Stamp: one.stamp, Instance: one.encoding },
+  /** @param part the instances from the position `start` on. The subscriber has all others. */
+  #messageOf(
+    event: Partial<FeedEvent>,
+    isKnown: (one: EncodedInstance) => boolean,
+    part = this.#encoded,
+    start = 0,
+  ): Uint8Array {
+    const Added = part.flatMap((one, at) =>
+      isKnown(one) ? [] : { Position: start + at, Stamp: one.stamp, Instance: one.encoding },
     );
     return encodeEvent({ ...event, Index: this.#index, Count: this.#encoded.length, Added });
   }

@@ -9,6 +9,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { RandomBytes } from "../../encoding/msgpack/testkit.ts";
 import { firstRecordType } from "../../tls/first-record.ts";
 import { listen, pem } from "../../tls/testkit.ts";
+import type { TlsContext } from "../platform.ts";
 import { yieldToEventLoop } from "./event-loop.ts";
 import { hasFinalHello } from "./handshake-limits.ts";
 import { HandshakeReader, isFinalHello } from "./handshake-reader.ts";
@@ -171,20 +172,23 @@ test("a client does not offer DHE", async () => {
 });
 
 describe("a server that requires no certificate", () => {
-  async function accept(server: Duplex) {
+  async function accept(server: Duplex, own: TlsContext = context) {
     await firstRecordType(server, signal);
-    return network.secureAccepted(server, { signal, tls: { context, requiresCertificate: false } });
+    const tls = { context: own, requiresCertificate: false };
+    return network.secureAccepted(server, { signal, tls });
   }
 
   test.each<[settings: SecureContextOptions, isFinal: boolean]>([
     [{ ecdhCurve: "X25519" }, true],
+    [{ ecdhCurve: "P-384" }, true],
+    [{ ecdhCurve: "P-256:X25519" }, false],
     [{ ecdhCurve: "X448:X25519" }, false],
     [{ maxVersion: "TLSv1.2" }, false],
   ])("needs no limits for a client with %j: %s", async (settings, isFinal) => {
     const [socket, server] = await connectedPair();
     connect({ ...settings, socket, rejectUnauthorized: false }).on("error", () => {});
     await firstRecordType(server, signal);
-    expect(hasFinalHello(server)).toBe(isFinal);
+    expect(hasFinalHello(server, "X25519:P-384")).toBe(isFinal);
     (await accept(server)).stream.destroy();
   });
 
@@ -195,7 +199,10 @@ describe("a server that requires no certificate", () => {
     await expect(accept(server)).rejects.toThrow("exceeds maximum of 8192 bytes");
   });
 
-  test("refuses a long second ClientHello", async () => {
+  test.each([
+    ["X448:P-384", "X25519:P-384"],
+    ["X25519:P-384", "P-384"],
+  ])("refuses a long second ClientHello for %s, if it accepts %s", async (ecdhCurve, groups) => {
     const [socket, server] = await connectedPair();
     let helloCount = 0;
     const padding = new Transform({
@@ -211,8 +218,10 @@ describe("a server that requires no certificate", () => {
     });
     padding.pipe(socket);
     const padded = Duplex.from({ readable: socket, writable: padding });
-    connect({ socket: padded, ecdhCurve: "X448:P-384" }).on("error", () => {});
-    await expect(accept(server)).rejects.toThrow("exceeds maximum of 8192 bytes");
+    connect({ socket: padded, ecdhCurve }).on("error", () => {});
+    await expect(accept(server, { ...context, groups })).rejects.toThrow(
+      "exceeds maximum of 8192 bytes",
+    );
   });
 });
 
@@ -257,7 +266,7 @@ describe("HandshakeReader", () => {
       ]);
       try {
         new HandshakeReader(() => secret).read(bytes);
-        outcomes.add(String(isFinalHello(bytes)));
+        outcomes.add(String(isFinalHello(bytes, "X25519")));
       } catch (error) {
         outcomes.add((error as Error).message.slice(0, 4));
       }

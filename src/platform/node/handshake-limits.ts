@@ -54,11 +54,13 @@ export function withHandshakeLimits(
  * Whether the received bytes of a client show that nothing expensive can follow them, unless the
  * server requests a certificate. Such a connection needs no limits, which saves a third of the time
  * of small requests.
+ *
+ * @param groups the server's key exchanges, separated by colons
  */
-export function hasFinalHello(stream: Duplex): boolean {
+export function hasFinalHello(stream: Duplex, groups: string): boolean {
   const received = (stream.read() as Buffer | null) ?? NO_BYTES;
   stream.unshift(received);
-  return isFinalHello(received);
+  return isFinalHello(received, groups);
 }
 
 /**

@@ -13,7 +13,14 @@ const MESSAGE_HEADER_BYTES = 4;
 const MESSAGE_TYPES = { clientHello: 1, certificate: 11, compressedCertificate: 25 } as const;
 const EXTENSIONS = { versions: 43, keyShares: 51 } as const;
 const TLS_1_3 = 0x0304;
-const X25519 = 29;
+/** The numbers of the key exchanges in a ClientHello (RFC 8446 §4.2.7), by OpenSSL's names. */
+const GROUP_NUMBERS = new Map([
+  ["P-256", 23],
+  ["P-384", 24],
+  ["P-521", 25],
+  ["X25519", 29],
+  ["X25519MLKEM768", 4588],
+]);
 const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
 const OCTET_STRING = 4;
@@ -117,10 +124,12 @@ function mapOf(list: Buffer): ReadonlyMap<number, Buffer> {
 }
 
 /**
- * Whether the bytes start with a short ClientHello that offers TLS 1.3 with a key of X25519. Then
- * the server requests no second one, and the client's next message contains no key.
+ * Whether the bytes start with a short ClientHello that offers TLS 1.3 with a key that the server
+ * accepts. Then the server requests no second one, and the client's next message contains no key.
+ *
+ * @param groups the server's key exchanges, separated by colons
  */
-export function isFinalHello(bytes: Buffer): boolean {
+export function isFinalHello(bytes: Buffer, groups: string): boolean {
   try {
     const record = new Fields(bytes);
     if (record.take(3)[0] !== RECORD_TYPES.handshake) return false;
@@ -136,7 +145,9 @@ export function isFinalHello(bytes: Buffer): boolean {
     const hasVersion = versions?.some(
       (_, at) => at % 2 === 0 && versions.readUInt16BE(at) === TLS_1_3,
     );
-    return hasVersion === true && shares !== undefined && mapOf(shares).has(X25519);
+    if (hasVersion !== true || shares === undefined) return false;
+    const keys = mapOf(shares);
+    return groups.split(":").some((name) => keys.has(GROUP_NUMBERS.get(name) ?? -1));
   } catch {
     return false;
   }

@@ -188,6 +188,10 @@ function alertText(code: string): string | undefined {
  */
 const GROUPS = "X25519:P-256:P-384:P-521";
 
+/** Returns the key exchanges of a context, or undefined if OpenSSL's configuration selects them. */
+const groupsOf = ({ groups }: TlsContext): string | undefined =>
+  groups ?? (process.getBuiltinModule("node:crypto").getFips() === 1 ? undefined : GROUPS);
+
 /** Trusts the authorities of the system. */
 const SYSTEM_CONTEXT: TlsContext = {};
 
@@ -228,7 +232,7 @@ function contextOf(options: TlsContext, level: SecurityLevel = ""): Promise<Secu
 async function createContext(options: TlsContext, level: SecurityLevel): Promise<SecureContext> {
   const { ca, cert, key, minVersion, ciphers, prefersOwnCiphers = false } = options;
   const { constants, getFips } = process.getBuiltinModule("node:crypto");
-  const ecdhCurve = options.groups ?? (getFips() === 1 ? undefined : GROUPS);
+  const ecdhCurve = groupsOf(options);
   // OpenSSL gets the authorities one by one, because it stops reading a text at a damaged one.
   const authorities = ca === undefined ? await systemAuthorities() : authorityBlocks(ca);
   const isChosen = ca !== undefined || hasTrustFiles();
@@ -330,7 +334,8 @@ export async function secureAccepted(
       ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
     };
     const create = (socket: Duplex): TLSSocket => new TLSSocket(socket, settings);
-    const isCheap = isPeerTrusted || (!requiresCertificate && hasFinalHello(stream));
+    const isCheap =
+      isPeerTrusted || (!requiresCertificate && hasFinalHello(stream, groupsOf(context) ?? ""));
     const secured = isCheap ? create(stream) : withHandshakeLimits(stream, "CLIENT", create);
     const certificate = await serverHandshake(secured, requiresCertificate, signal);
     admit?.(secured, certificate);

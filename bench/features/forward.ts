@@ -1,6 +1,6 @@
 /**
- * Compares `rollcall forward` and `rollcall run -upstream` with HAProxy in TCP mode and with a
- * direct connection, and prints a Markdown table. Takes about two and a half minutes. Needs a
+ * Compares `rollcall forward` and `rollcall run -upstream` with HAProxy in TCP mode, a bare Node
+ * relay and a direct connection, and prints a Markdown table. Takes about three minutes. Needs a
  * build, Linux, `haproxy` and `wrk`.
  *
  *     npx node bench/features/forward.ts [ROUNDS] [SECONDS]
@@ -22,8 +22,25 @@ import { median } from "../harness/statistics.ts";
 const ROLLCALL = fileURLToPath(new URL("../../bin/rollcall", import.meta.url));
 const [ROUNDS = 3, SECONDS = 3] = process.argv.slice(2).map(Number);
 const PORTS = { small: 18_081, large: 18_082 } as const;
-const HOSTS = { app: "127.9.0.1", haproxy: "127.9.0.2", forward: "127.9.0.3", run: "127.9.0.4" };
+const HOSTS = {
+  app: "127.9.0.1",
+  haproxy: "127.9.0.2",
+  forward: "127.9.0.3",
+  run: "127.9.0.4",
+  bare: "127.9.0.5",
+};
 const LARGE_BODY = Buffer.alloc(8_000_000);
+/** The least that a relay on Node can do: it has one target, and no timeouts, retries or limits. */
+const BARE_RELAY = `
+  const options = { allowHalfOpen: true, noDelay: true };
+  for (const port of [${Object.values(PORTS).join()}]) {
+    net.createServer(options, (client) => {
+      const app = net.connect({ host: "${HOSTS.app}", port, ...options });
+      client.on("error", () => app.destroy());
+      app.on("error", () => client.destroy());
+      client.pipe(app).pipe(client);
+    }).listen(port, "${HOSTS.bare}");
+  }`;
 
 const directory = mkdtempSync(join(tmpdir(), "rollcall-forward-"));
 const logOf = (name: string): string => join(directory, `${name}.log`);
@@ -54,6 +71,11 @@ async function startSubjects(agentUrl: string) {
   return [
     { title: "Direct", host: HOSTS.app, program: undefined },
     { title: "HAProxy", host: HOSTS.haproxy, program: startHaproxy("haproxy", "tcp", listeners) },
+    {
+      title: "Bare Node relay",
+      host: HOSTS.bare,
+      program: new Program([process.execPath, "-e", BARE_RELAY], logOf("bare")),
+    },
     {
       title: "`forward`",
       host: HOSTS.forward,

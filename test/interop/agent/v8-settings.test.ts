@@ -15,7 +15,7 @@ const MODULE = fileURLToPath(new URL("../../../src/platform/node/v8-settings.ts"
 /** Prints the second in which an idle process first sets each flag, in virtual time. */
 const PROGRAM = `
   const [, file, cores, ...args] = process.argv;
-  const { tuneV8 } = require(file);
+  const { adaptV8ToAgent, tuneV8 } = require(file);
   const { timers } = require("node:test").mock;
   timers.enable({ apis: ["setTimeout"] });
   process.cpuUsage = () => ({ user: 0, system: 0 });
@@ -30,6 +30,7 @@ const PROGRAM = `
   };
 
   tuneV8(args, () => Number(cores));
+  if (args.includes("-server")) adaptV8ToAgent({ isServer: true, budgetBytes: 0 });
   while (second++ < 100) timers.tick(1000);
   console.log(JSON.stringify(seconds));
 `;
@@ -73,7 +74,13 @@ test("a process that forwards connections collects dead buffers early", async ()
   expect(await listFlags(Infinity, "run", "--", "app", "-upstream=db:1")).not.toMatchObject(flags);
 });
 
-test("a development agent and a short command change no flag", async () => {
+test("a server optimizes early once it has started, unless its quota is small", async () => {
+  const flag = "--invocation-count-for-maglev";
+  expect(await listFlags(1, "agent", "-server")).toHaveProperty(flag, 2);
+  expect(await listFlags(0.49, "agent", "-server")).not.toHaveProperty(flag);
+});
+
+test("a development agent and a short command change no flag for their start", async () => {
   expect(await listFlags(Infinity, "agent", "-dev")).toEqual({});
   expect(await listFlags(0.1, "kv", "get")).toEqual({});
 });

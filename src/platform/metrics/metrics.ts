@@ -237,15 +237,20 @@ export class Metrics implements Meter {
   #measure(kind: "counter" | "sample", internalName: string, value: number, labels: Labels): void {
     const name = this.#publishedName(internalName);
     if (name === undefined) return;
-    const list = kind === "counter" ? "counters" : "samples";
     const current = this.#currentInterval();
-    const isValid =
-      labels.length <= LABELS_MAX && labels.every(([, text]) => text.length <= LABEL_MAX_CHARS);
-    if (isValid) current[list].add(name, labels, value, current.beginAt);
-    if (!isValid || !this.#sinceStart[list].add(name, labels, value, current.beginAt)) {
+    const running = current.of(kind).obtain(name, labels);
+    // A label set expires only between two intervals, so one lookup for each interval is enough.
+    const total = running?.total ?? this.#sinceStart.of(kind).obtain(name, labels);
+    if (running !== undefined) {
+      running.total = total;
+      addValue(running, value);
+    }
+    if (total === undefined) {
       if (internalName !== DROPPED) this.count(DROPPED, 1, [["metric", name]]);
       return;
     }
+    total.usedAt = current.beginAt;
+    addValue(total, value);
     for (const listener of this.#listeners) listener({ kind, name, value, labels });
   }
 
@@ -326,6 +331,10 @@ class Interval {
     this.beginAt = beginAt;
     this.beginWallMs = beginWallMs;
   }
+
+  of(kind: "counter" | "sample"): Aggregates {
+    return kind === "counter" ? this.counters : this.samples;
+  }
 }
 
 interface RunningAggregate extends MetricId {
@@ -337,6 +346,17 @@ interface RunningAggregate extends MetricId {
   readonly values: number[];
   /** The start of the interval with the last measurement. */
   usedAt: number;
+  /** In the aggregate of an interval: the aggregate of the same label set since the start. */
+  total: RunningAggregate | undefined;
+}
+
+function addValue(running: RunningAggregate, value: number): void {
+  running.count += 1;
+  running.sum += value;
+  running.sumOfSquares += value * value;
+  if (value < running.min) running.min = value;
+  if (value > running.max) running.max = value;
+  if (running.values.length < SAMPLE_VALUES_MAX) running.values.push(value);
 }
 
 function emptyAggregate(name: string, labels: Labels): RunningAggregate {
@@ -350,6 +370,7 @@ function emptyAggregate(name: string, labels: Labels): RunningAggregate {
     max: -Infinity,
     values: [],
     usedAt: 0,
+    total: undefined,
   };
 }
 
@@ -403,21 +424,12 @@ class Aggregates {
   }
 
   /**
-   * Adds a value to the metric with this name and these labels.
+   * Returns the aggregate with this name and these labels, and creates it at its first use.
    *
-   * @returns false if the limit of names or labels is reached
+   * @returns undefined if the labels are too long, or the limit of names or labels is reached
    */
-  add(name: string, labels: Labels, value: number, usedAt: number): boolean {
-    const running = this.#metrics.get(name)?.find(labels) ?? this.#start(name, labels);
-    if (running === undefined) return false;
-    running.usedAt = usedAt;
-    running.count += 1;
-    running.sum += value;
-    running.sumOfSquares += value * value;
-    if (value < running.min) running.min = value;
-    if (value > running.max) running.max = value;
-    if (running.values.length < SAMPLE_VALUES_MAX) running.values.push(value);
-    return true;
+  obtain(name: string, labels: Labels): RunningAggregate | undefined {
+    return this.#metrics.get(name)?.find(labels) ?? this.#start(name, labels);
   }
 
   /**
@@ -441,11 +453,14 @@ class Aggregates {
   snapshot(): SampleAggregate[] {
     return [...this.#metrics.values()]
       .flatMap(({ all }) => all)
-      .map((running) => ({ ...running }))
+      .map((running) => ({ ...running, total: undefined }))
       .toSorted(byName);
   }
 
   #start(name: string, labels: Labels): RunningAggregate | undefined {
+    if (labels.length > LABELS_MAX || labels.some(([, text]) => text.length > LABEL_MAX_CHARS)) {
+      return undefined;
+    }
     const known = this.#metrics.get(name);
     if (known === undefined && this.#metrics.size >= NAMES_MAX && !name.endsWith(DROPPED)) {
       return undefined;

@@ -113,7 +113,10 @@ test("rejects all later calls with the first reason for which it was stopped", a
   applier.stop(new Error("first"));
   applier.stop(new Error("second"));
   await expect(applier.waitForIndex(5)).rejects.toThrow("first");
-  await expect(applier.waitForResult({ index: 6, term: 1 })).rejects.toThrow("first");
+  const result = new Promise((resolve, reject) =>
+    applier.reportResult({ index: 6, term: 1 }, { resolve, reject }),
+  );
+  await expect(result).rejects.toThrow("first");
 });
 
 test.each([

@@ -22,6 +22,7 @@ import {
   type Position,
   type Term,
 } from "./core/entry.ts";
+import type { Caller } from "./pending-calls.ts";
 import { restoreNewestSnapshot } from "./snapshots/snapshot-stream.ts";
 import type { Wal } from "./wal/index.ts";
 
@@ -57,13 +58,10 @@ export interface ApplyFailure {
 
 interface PendingResult<Result> {
   readonly term: Term;
-  readonly resolve: (result: Result | undefined) => void;
-  readonly reject: (error: Error) => void;
+  readonly caller: Caller<Result | undefined>;
 }
-interface IndexWaiter {
+interface IndexWaiter extends Caller<void> {
   readonly index: Index;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
 }
 
 interface PendingSnapshot extends StoredSnapshot {
@@ -130,10 +128,10 @@ export class Applier<Result> {
     return this.#failure?.isRepeated === true ? this.#failure.index - 1 : this.#commitIndex;
   }
 
-  /** Resolves with the result of the entry; undefined if it is not a command. */
-  waitForResult({ index, term }: Position): Promise<Result | undefined> {
-    if (this.#stopReason !== undefined) return Promise.reject(this.#stopReason);
-    return new Promise((resolve, reject) => this.#results.set(index, { term, resolve, reject }));
+  /** Gives a caller the result of an entry once it is applied; undefined if it is not a command. */
+  reportResult({ index, term }: Position, caller: Caller<Result | undefined>): void {
+    if (this.#stopReason !== undefined) caller.reject(this.#stopReason);
+    else this.#results.set(index, { term, caller });
   }
 
   async waitForIndex(index: Index): Promise<void> {
@@ -166,7 +164,7 @@ export class Applier<Result> {
     detail?: string,
   ): void {
     const error = new RaftError(reason, detail);
-    for (const { reject } of this.#results.values()) reject(error);
+    for (const { caller } of this.#results.values()) caller.reject(error);
     this.#results.clear();
   }
 
@@ -265,8 +263,8 @@ export class Applier<Result> {
     }
     const pending = this.#results.get(index);
     this.#results.delete(index);
-    if (pending?.term === term && !isSkipped) pending.resolve(result);
-    else pending?.reject(new RaftError("leadershipLost"));
+    if (pending?.term === term && !isSkipped) pending.caller.resolve(result);
+    else pending?.caller.reject(new RaftError("leadershipLost"));
     this.#advanceTo(entry);
   }
 

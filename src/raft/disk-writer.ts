@@ -67,7 +67,7 @@ export class DiskWriter {
   }
 
   #reportInOrder(ticket: Ticket, writes: readonly Promise<void>[]): void {
-    const all = Promise.all(writes);
+    const all = writes.length === 1 ? writes[0] : Promise.all(writes);
     const previous = this.#last;
     this.#last = (async () => {
       await all;

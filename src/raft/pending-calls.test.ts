@@ -7,7 +7,7 @@ import { CallBatch, PendingCalls } from "./pending-calls.ts";
 const MIB = 1024 * 1024;
 
 test("settles each call once, and rejects all others after a stop", async () => {
-  const calls = new PendingCalls(async ({ index }) => `result ${index}`);
+  const calls = new PendingCalls<string>(({ index }, { resolve }) => resolve(`result ${index}`));
   const ids: number[] = [];
   const begin = (id: number): void => void ids.push(id);
   const [read, write, open] = [
@@ -16,9 +16,9 @@ test("settles each call once, and rejects all others after a stop", async () => 
     calls.start(begin),
   ];
   const [readId = 0, writeId = 0] = ids;
-  calls.take(readId)?.done(7);
-  calls.take(writeId)?.accepted({ index: 8, term: 1 });
-  expect([await read, await write]).toEqual([7, { index: 8, result: "result 8" }]);
+  calls.take(readId)?.done?.(7);
+  calls.take(writeId)?.accepted?.({ index: 8, term: 1 });
+  expect([await read, await write]).toEqual([7, "result 8"]);
   expect([calls.take(readId), calls.size]).toEqual([undefined, 1]);
   calls.stop(new RaftError("stopped"));
   for (const call of [open, calls.start(begin)]) {

@@ -4,18 +4,22 @@ import type { RaftError } from "./api.ts";
 import type { CallId, Input, Proposal, ReadSafety } from "./core/effects.ts";
 import type { Index, Position } from "./core/entry.ts";
 
-interface PendingCall {
-  readonly accepted: (at: Position) => void;
-  readonly done: (index: Index) => void;
-  readonly refused: (error: RaftError) => void;
-}
-export interface AppliedCall<Result> {
-  readonly index: Index;
-  readonly result: Result | undefined;
+/** Settles the promise of a caller. */
+export interface Caller<T> {
+  readonly resolve: (answer: T) => void;
+  readonly reject: (error: Error) => void;
 }
 
+interface PendingCall {
+  readonly accepted?: (at: Position) => void;
+  readonly done?: (index: Index) => void;
+  readonly refused: (error: RaftError) => void;
+}
+
+type ResultSource<Result> = (at: Position, caller: Caller<Result | undefined>) => void;
+
 export class PendingCalls<Result> {
-  readonly #resultAt: (at: Position) => Promise<Result | undefined>;
+  readonly #reportResult: ResultSource<Result>;
   readonly #pending = new Map<CallId, PendingCall>();
   #nextCall = 1;
   #stopped: RaftError | undefined;
@@ -23,10 +27,10 @@ export class PendingCalls<Result> {
   /**
    * Starts without pending calls.
    *
-   * @param resultAt returns the result of applying the entry at a position
+   * @param reportResult gives a caller the result of the entry at a position, once it is applied
    */
-  constructor(resultAt: (at: Position) => Promise<Result | undefined>) {
-    this.#resultAt = resultAt;
+  constructor(reportResult: ResultSource<Result>) {
+    this.#reportResult = reportResult;
   }
 
   get size(): number {
@@ -39,20 +43,21 @@ export class PendingCalls<Result> {
    * @param begin passes the call's ID to the core
    */
   start(begin: (call: CallId) => void): Promise<Index> {
-    return this.#add(begin, (done) => ({ done, accepted: () => {} }));
+    return new Promise((done, refused) => this.#add({ done, refused }, begin));
   }
 
-  /** Resolves once the entry that the call creates is applied. */
-  startUntilApplied(begin: (call: CallId) => void): Promise<AppliedCall<Result>> {
-    return this.#add(begin, (resolve) => ({
-      done: () => {},
-      // Register for the result at once, because the leadership can be lost before a later
-      // microtask.
-      accepted: (at) => {
-        const applied = this.#resultAt(at);
-        resolve(applied.then((result) => ({ index: at.index, result })));
-      },
-    }));
+  /** Resolves with the result of the entry that the call creates, once it is applied. */
+  startUntilApplied(
+    begin: (call: CallId) => void,
+    onAccepted?: (at: Position) => void,
+  ): Promise<Result | undefined> {
+    return new Promise((resolve, reject) => {
+      const accepted = (at: Position): void => {
+        onAccepted?.(at);
+        this.#reportResult(at, { resolve, reject });
+      };
+      this.#add({ accepted, refused: reject }, begin);
+    });
   }
 
   /** Returns the call to settle; undefined if the server has stopped. */
@@ -69,16 +74,11 @@ export class PendingCalls<Result> {
     this.#pending.clear();
   }
 
-  #add<T>(
-    begin: (call: CallId) => void,
-    settlersOf: (resolve: (answer: T | PromiseLike<T>) => void) => Omit<PendingCall, "refused">,
-  ): Promise<T> {
-    if (this.#stopped !== undefined) return Promise.reject(this.#stopped);
-    return new Promise((resolve, refused) => {
-      const call = this.#nextCall++;
-      this.#pending.set(call, { ...settlersOf(resolve), refused });
-      begin(call);
-    });
+  #add(pending: PendingCall, begin: (call: CallId) => void): void {
+    if (this.#stopped !== undefined) return pending.refused(this.#stopped);
+    const call = this.#nextCall++;
+    this.#pending.set(call, pending);
+    begin(call);
   }
 }
 
@@ -90,7 +90,7 @@ export class CallBatch implements Disposable {
   readonly #step: (input: Input) => void;
   #proposals: Proposal[] = [];
   #bytes = 0;
-  readonly #reads = new Map<ReadSafety, CallId[]>();
+  #reads: Map<ReadSafety, CallId[]> | undefined;
   #flushTimer: Disposable | undefined;
 
   constructor(clock: Clock, step: (input: Input) => void) {
@@ -111,6 +111,7 @@ export class CallBatch implements Disposable {
   }
 
   read(safety: ReadSafety, call: CallId): void {
+    this.#reads ??= new Map();
     const calls = this.#reads.get(safety);
     if (calls === undefined) this.#reads.set(safety, [call]);
     else calls.push(call);
@@ -125,12 +126,12 @@ export class CallBatch implements Disposable {
     this.#flushTimer ??= this.#clock.after(0, () => {
       this.#flushTimer = undefined;
       const proposals = this.#proposals;
-      const reads = [...this.#reads];
+      const reads = this.#reads;
       this.#proposals = [];
       this.#bytes = 0;
-      this.#reads.clear();
+      this.#reads = undefined;
       if (proposals.length > 0) this.#step({ kind: "propose", proposals });
-      for (const [safety, calls] of reads) this.#step({ kind: "read", calls, safety });
+      for (const [safety, calls] of reads ?? []) this.#step({ kind: "read", calls, safety });
     });
   }
 }

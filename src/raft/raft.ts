@@ -226,7 +226,7 @@ class RaftServer<Result> implements Raft<Result> {
     this.#batch = new CallBatch(clock, (input) => this.#step(input));
     this.#followerReads = new FollowerReads(options, this, this.#applier);
     this.#replayLimit = new ReplayLimit(options, this);
-    this.#calls = new PendingCalls((at) => this.#applier.waitForResult(at));
+    this.#calls = new PendingCalls((at, caller) => this.#applier.reportResult(at, caller));
 
     this.#receiver = new SnapshotReceiver({ ...options, gate: this.#gate });
     this.#snapshotter = new Snapshotter({
@@ -333,22 +333,21 @@ class RaftServer<Result> implements Raft<Result> {
     this.#review();
   }
 
-  async apply(data: Uint8Array): Promise<Result> {
-    this.#reserve(data.byteLength);
-    return (await this.#propose({ type: "command", data })) as Result;
+  apply(data: Uint8Array): Promise<Result> {
+    return (this.#reserve(data.byteLength) ?? this.#propose("command", data)) as Promise<Result>;
   }
 
-  async applyAll(pieces: readonly CommandChunk[]): Promise<readonly Result[]> {
-    this.#reserve(pieces.reduce((sum, { data }) => sum + data.byteLength, 0));
+  applyAll(pieces: readonly CommandChunk[]): Promise<readonly Result[]> {
+    const refusal = this.#reserve(pieces.reduce((sum, { data }) => sum + data.byteLength, 0));
+    if (refusal !== undefined) return refusal;
     const results = pieces.map(({ data, extensions }) =>
-      this.#propose({ type: "command", data, ...(extensions && { extensions }) }),
+      this.#propose("command", data, extensions),
     );
-    return (await Promise.all(results)) as Result[];
+    return Promise.all(results) as Promise<Result[]>;
   }
 
   async barrier(): Promise<void> {
-    this.#reserve(0);
-    await this.#propose({ type: "barrier", data: NO_DATA });
+    await (this.#reserve(0) ?? this.#propose("barrier", NO_DATA));
   }
 
   async readIndex(safety: ReadSafety): Promise<Index> {
@@ -366,10 +365,12 @@ class RaftServer<Result> implements Raft<Result> {
   }
 
   async change(change: Change, latestIndex: Index = 0): Promise<Index> {
-    const at = await this.#calls.startUntilApplied((call) => {
-      this.#step({ kind: "change", call, change, latestIndex });
-    });
-    return at.index;
+    let index = 0;
+    await this.#calls.startUntilApplied(
+      (call) => this.#step({ kind: "change", call, change, latestIndex }),
+      (at) => (index = at.index),
+    );
+    return index;
   }
 
   async transferLeadership(to?: ServerId): Promise<void> {
@@ -415,23 +416,25 @@ class RaftServer<Result> implements Raft<Result> {
   /**
    * Reserves room for a command in the next batch.
    *
-   * @throws {RaftError} if the log cannot accept this many bytes now
+   * @returns a rejection with a `RaftError` if the log cannot accept this many bytes now
    */
-  #reserve(bytes: number): void {
+  #reserve(bytes: number): Promise<never> | undefined {
     const { state, isBehind } = this.#options.wal;
     if (state !== "ok" && state.kind !== "corrupt") {
-      throw new RaftError("disk", DISK_TEXTS[state.kind]);
+      return Promise.reject(new RaftError("disk", DISK_TEXTS[state.kind]));
     }
-    if (isBehind || this.#calls.size >= PENDING_MAX || !this.#batch.reserve(bytes)) {
-      throw new RaftError("busy");
-    }
+    const isBusy = isBehind || this.#calls.size >= PENDING_MAX || !this.#batch.reserve(bytes);
+    return isBusy ? Promise.reject(new RaftError("busy")) : undefined;
   }
 
-  async #propose(proposal: Omit<Proposal, "call">): Promise<Result | undefined> {
-    const { result } = await this.#calls.startUntilApplied((call) => {
-      this.#batch.propose({ ...proposal, call });
-    });
-    return result;
+  #propose(
+    type: Proposal["type"],
+    data: Uint8Array,
+    extensions?: Uint8Array,
+  ): Promise<Result | undefined> {
+    return this.#calls.startUntilApplied((call) =>
+      this.#batch.propose(extensions ? { call, type, data, extensions } : { call, type, data }),
+    );
   }
 
   #step(input: Input): void {
@@ -545,11 +548,11 @@ class RaftServer<Result> implements Raft<Result> {
       case "compact":
         return this.#compact(effect.through);
       case "accepted":
-        return this.#calls.take(effect.call)?.accepted(effect.at);
+        return this.#calls.take(effect.call)?.accepted?.(effect.at);
       case "refused":
         return this.#calls.take(effect.call)?.refused(new RaftError(effect.reason));
       case "done":
-        return this.#calls.take(effect.call)?.done(effect.index);
+        return this.#calls.take(effect.call)?.done?.(effect.index);
       case "resuming":
         this.#replayLimit.onResuming();
         return this.#eventLog.resuming();

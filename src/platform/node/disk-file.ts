@@ -61,29 +61,22 @@ export class NodeDiskFile implements DiskFile {
   }
 
   async write(offset: number, bytes: Uint8Array): Promise<void> {
-    let done = 0;
-    while (done < bytes.byteLength) {
-      const { bytesWritten } = await this.#attempt("write", () =>
-        this.#handle
-          .write(bytes, done, bytes.byteLength - done, offset + done)
-          .catch(this.#writeFailed),
-      );
-      done += bytesWritten;
-      this.#sizeBytes = Math.max(this.#sizeBytes, offset + done);
+    try {
+      for (let done = 0; done < bytes.byteLength;) {
+        const rest = bytes.byteLength - done;
+        done += (await this.#handle.write(bytes, done, rest, offset + done)).bytesWritten;
+        this.#sizeBytes = Math.max(this.#sizeBytes, offset + done);
+      }
+    } catch (error) {
+      this.#needsSync = true;
+      // With durable writes, EIO also counts as a failed sync, because the kernel reports that
+      // failure only once.
+      if (this.#hasDurableWrites && errnoOf(error) === "EIO") {
+        this.#syncFailure ??= diskError("sync", this.#path, error);
+      }
+      throw diskError("write", this.#path, error);
     }
   }
-
-  /**
-   * Records a failed write, and throws its error. With durable writes, EIO also counts as a failed
-   * sync, because the kernel reports that failure only once.
-   */
-  readonly #writeFailed = (error: unknown): never => {
-    this.#needsSync = true;
-    if (this.#hasDurableWrites && errnoOf(error) === "EIO") {
-      this.#syncFailure ??= diskError("sync", this.#path, error);
-    }
-    throw error;
-  };
 
   async truncate(sizeBytes: number): Promise<void> {
     await this.#attempt("truncate", () => this.#handle.truncate(sizeBytes));

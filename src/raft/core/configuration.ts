@@ -94,9 +94,14 @@ export function checkConfiguration(configuration: Configuration): string | undef
  * Returns the highest value that a majority of the voters has reached; -Infinity without voters.
  */
 export function quorumValue(values: readonly number[], majority: number): number {
-  if (values.length === 0 || majority > values.length) return Number.NEGATIVE_INFINITY;
-  const descending = [...values].sort((a, b) => b - a);
-  return descending[majority - 1] as number;
+  let highest = Number.NEGATIVE_INFINITY;
+  // A leader needs this several times for each write, and counting a few values beats sorting them.
+  for (const value of values) {
+    let count = 0;
+    for (const other of values) if (other >= value) count += 1;
+    if (count >= majority && value > highest) highest = value;
+  }
+  return highest;
 }
 
 export function toWireConfiguration({ servers }: Configuration): wire.Configuration {

@@ -703,12 +703,12 @@ export class CoreState {
 
   /** Returns the highest value that a majority of the voters has reached. */
   quorumValue(value: (id: ServerId) => number): number {
-    const deciders = this.voters;
-    const majority = this.options.rules.quorumSize(deciders.length);
-    return quorumValue(
-      deciders.map(({ id }) => value(id)),
-      majority,
-    );
+    const { rules } = this.options;
+    const values: number[] = [];
+    for (const { id, suffrage } of this.log.configuration.servers) {
+      if (rules.countsForMajority(suffrage)) values.push(value(id));
+    }
+    return quorumValue(values, rules.quorumSize(values.length));
   }
 
   /** The latest time at which this leader sent a request that a majority has accepted. */

@@ -75,7 +75,7 @@ export function toWalEntry({ index, term, type, data, extensions }: Entry): WalE
  * @throws {RollcallError} `disk/failed`
  */
 export function fromWalEntry({ index, term, bytes }: WalEntry): Entry {
-  const [first = 0xff] = bytes;
+  const first = bytes[0] ?? 0xff;
   const type = LOG_TYPES[first & ~HAS_EXTENSIONS];
   if (type === undefined) throw unreadable(index);
   if ((first & HAS_EXTENSIONS) === 0) return { index, term, type, data: bytes.subarray(1) };

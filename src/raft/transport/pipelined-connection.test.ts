@@ -101,6 +101,26 @@ describe("replacing a connection", () => {
   });
 });
 
+test("a series of requests shares one timer, and each request has its whole timeout", async () => {
+  const { clock, streams, outcomes, send } = setUp();
+  const timerCounts: number[] = [];
+  for (const pauseMs of [0, 0, 100, 0]) {
+    await clock.run(pauseMs);
+    send();
+    await clock.run(DIAL_MS);
+    streams[0]?.push(RESPONSE);
+    await clock.run(1);
+    timerCounts.push(clock.timerCount);
+  }
+  expect(timerCounts).toEqual([0, 1, 0, 1]);
+
+  send();
+  await clock.run(TIMEOUT_MS - 1);
+  expect(outcomes.slice(4)).toEqual([]);
+  await clock.run(2);
+  expect(outcomes.slice(4)).toEqual(["response timed out"]);
+});
+
 test("refuses a request beyond the limit of the pipeline, and keeps the others", async () => {
   const { clock, outcomes, send } = setUp();
   for (let count = 0; count <= PIPELINED_MAX; count += 1) send();

@@ -14,6 +14,9 @@ const RAFT_BYTE = Uint8Array.of(1);
 /** Limit of pipelined requests, as in hashicorp/raft. */
 export const PIPELINED_MAX = 128;
 
+/** The longest pause between two requests of a series. */
+const SERIES_PAUSE_MS = 20;
+
 export interface ConnectionOptions {
   readonly clock: Clock;
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
@@ -106,6 +109,8 @@ class OpenConnection {
   #unsent: Uint8Array[] = [RAFT_BYTE];
   #timer: Disposable | undefined;
   #isRetired = false;
+  #sentAt = Number.NEGATIVE_INFINITY;
+  #isInSeries = false;
 
   constructor({ clock, dial }: ConnectionOptions) {
     this.#clock = clock;
@@ -127,7 +132,10 @@ class OpenConnection {
         return;
       }
       this.#decoder.expect(request.kind);
-      this.#pending.push({ deadline: this.#clock.now() + timeoutMs, timeoutMs, resolve, reject });
+      const now = this.#clock.now();
+      this.#isInSeries = now - this.#sentAt < SERIES_PAUSE_MS;
+      this.#sentAt = now;
+      this.#pending.push({ deadline: now + timeoutMs, timeoutMs, resolve, reject });
       this.#startTimer();
       const { bytes } = request;
       if (this.#stream === undefined) this.#unsent.push(bytes);
@@ -206,10 +214,10 @@ class OpenConnection {
 
   /**
    * Stops the timer for timeouts if no request is pending. It would otherwise wake an idle leader
-   * more often than its heartbeats do.
+   * more often than its heartbeats do. A series of requests shares one timer instead.
    */
   #stopTimerIfIdle(): void {
-    if (this.#pending.length > 0) return;
+    if (this.#pending.length > 0 || this.#isInSeries) return;
     this.#timer?.[Symbol.dispose]();
     this.#timer = undefined;
   }

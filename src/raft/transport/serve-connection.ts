@@ -2,19 +2,14 @@
  * Serves a connection from another server. Requests are handled concurrently and answered in order,
  * so that several can share one disk write.
  */
-import type { Duplex } from "node:stream";
-import { afterRunningFor, drained, SerialQueue, type Clock } from "../../platform/index.ts";
+import { finished, type Duplex } from "node:stream";
+import { afterRunningFor, drained, type Clock } from "../../platform/index.ts";
 import type { Handler } from "../api.ts";
 import type { ServerId } from "../core/configuration.ts";
 import type { Response } from "../core/messages.ts";
 import { PIPELINED_MAX } from "./pipelined-connection.ts";
 import { fromWireRequest, toWireResponse } from "./wire-messages.ts";
-import {
-  encodeRaftResponse,
-  RaftRequestDecoder,
-  type RaftRequest,
-  type RaftRequestPart,
-} from "../wire/index.ts";
+import { encodeRaftResponse, RaftRequestDecoder } from "../wire/index.ts";
 
 const UNANSWERED_BYTES_MAX = 32 * 1024 * 1024;
 /**
@@ -43,7 +38,7 @@ interface ServeOptions {
 
 /** Returns or throws when the connection must be closed. */
 export async function serveConnection(stream: Duplex, options: ServeOptions): Promise<void> {
-  const { isIdentified, onBuffered = () => {} } = options;
+  const { clock, handle, waitForStart, isIdentified, onBuffered = () => {} } = options;
   const decoder = new RaftRequestDecoder(isIdentified);
   let reportedBytes = 0;
   const report = (): void => {
@@ -56,60 +51,81 @@ export async function serveConnection(stream: Duplex, options: ServeOptions): Pr
     onError: options.onError,
     onAnswered: report,
   });
+  /** The snapshot whose bytes arrive next. */
   let body: SnapshotBody | undefined;
-  try {
-    for await (const chunk of stream as AsyncIterable<Uint8Array>) {
-      for (const part of decoder.read(chunk)) {
-        // The chunk can contain thousands of requests after one that was refused.
-        if (stream.destroyed) return;
-        if (part.kind === "snapshotBytes") body = await passOn(part, body);
-        else body = await handleRequest(stream, part, decoder.requestBytes, responses, options);
+
+  function* serveChunk(chunk: Uint8Array): Waits {
+    let partCount = 0;
+    for (const part of decoder.read(chunk)) {
+      // The chunk can contain thousands of requests after one that was refused. A refusal is a
+      // rejected promise, so it needs a microtask to close the connection.
+      if (partCount++ > 0) yield Promise.resolve();
+      if (stream.destroyed) return;
+      if (part.kind === "snapshotBytes") {
+        if (body !== undefined) yield body.push(part.bytes.slice());
+        if (part.leftBytes === 0) body?.end();
+        continue;
       }
-      report();
+
+      while (responses.isFull) yield responses.waitForAnswer();
+      const started = waitForStart?.();
+      if (started !== undefined) yield started;
+      const request = fromWireRequest(part);
+      if (part.kind !== "installSnapshot") {
+        responses.add(handle(request, undefined), decoder.requestBytes);
+        continue;
+      }
+
+      const incoming = (body = new SnapshotBody(clock, () => stream.destroy()));
+      const response = handle(request, incoming).finally(() => incoming.discard());
+      responses.add(response, decoder.requestBytes);
+      if (part.body.Size <= 0) incoming.end();
     }
+    report();
+  }
+
+  try {
+    await readChunks(stream, serveChunk);
   } finally {
     body?.fail(new Error("connection closed during a snapshot"));
   }
 }
 
-/**
- * Passes received bytes of a snapshot to its reader.
- *
- * @returns the snapshot if more of its bytes follow
- */
-async function passOn(
-  { bytes, leftBytes }: Extract<RaftRequestPart, { kind: "snapshotBytes" }>,
-  body: SnapshotBody | undefined,
-): Promise<SnapshotBody | undefined> {
-  await body?.push(bytes.slice());
-  if (leftBytes > 0) return body;
-  body?.end();
-  return undefined;
-}
+/** Work that yields each promise for which it must wait. */
+type Waits = Generator<Promise<void>, void, void>;
 
 /**
- * Decodes a request, passes it to the handler, and queues its response.
- *
- * @returns the snapshot that follows the request, if any
+ * Passes each chunk of a stream to `serve`, and pauses the stream while that waits. Unlike
+ * `for await`, this needs no promise for a chunk that can be served at once.
  */
-async function handleRequest(
-  stream: Duplex,
-  part: RaftRequest,
-  sizeBytes: number,
-  responses: ResponseWriter,
-  { clock, handle, waitForStart }: ServeOptions,
-): Promise<SnapshotBody | undefined> {
-  await responses.waitForCapacity();
-  const started = waitForStart?.();
-  if (started !== undefined) await started;
-  const request = fromWireRequest(part);
-  const incoming =
-    part.kind === "installSnapshot" ? new SnapshotBody(clock, () => stream.destroy()) : undefined;
-  const response = handle(request, incoming).finally(() => incoming?.discard());
-  responses.add(response, sizeBytes);
-  if (part.kind !== "installSnapshot" || part.body.Size > 0) return incoming;
-  incoming?.end();
-  return undefined;
+function readChunks(stream: Duplex, serve: (chunk: Uint8Array) => Waits): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let paused = Promise.resolve();
+    const fail = (error: unknown): void => {
+      stream.destroy();
+      reject(error);
+    };
+    const finish = async (first: Promise<void>, rest: Waits): Promise<void> => {
+      stream.pause();
+      await first;
+      for (const wait of rest) await wait;
+      stream.resume();
+    };
+
+    stream.on("data", (chunk: Uint8Array) => {
+      try {
+        const waits = serve(chunk);
+        const { value: first } = waits.next();
+        if (first !== undefined) paused = finish(first, waits).catch(fail);
+      } catch (error) {
+        fail(error);
+      }
+    });
+    stream.resume();
+    finished(stream, { writable: false }, (error) => {
+      void paused.then(() => (error ? reject(error) : resolve()));
+    });
+  });
 }
 
 interface ResponseWriterOptions {
@@ -125,7 +141,8 @@ class ResponseWriter {
   readonly #options: ResponseWriterOptions;
   #pending = 0;
   #pendingBytes = 0;
-  readonly #responses = new SerialQueue();
+  /** Resolves once the responses to all requests so far are sent. */
+  #answered = Promise.resolve();
   #onCapacity: (() => void) | undefined;
 
   constructor(stream: Duplex, options: ResponseWriterOptions) {
@@ -138,35 +155,41 @@ class ResponseWriter {
     return this.#pendingBytes;
   }
 
-  async waitForCapacity(): Promise<void> {
-    while (this.#pending >= PIPELINED_MAX || this.#pendingBytes >= UNANSWERED_BYTES_MAX) {
-      await new Promise<void>((resolve) => (this.#onCapacity = resolve));
-    }
+  get isFull(): boolean {
+    return this.#pending >= PIPELINED_MAX || this.#pendingBytes >= UNANSWERED_BYTES_MAX;
+  }
+
+  waitForAnswer(): Promise<void> {
+    return new Promise((resolve) => (this.#onCapacity = resolve));
   }
 
   add(response: Promise<Response>, requestBytes: number): void {
+    this.#answered = this.#answer(response, requestBytes);
+  }
+
+  async #answer(response: Promise<Response>, requestBytes: number): Promise<void> {
     this.#pending += 1;
     this.#pendingBytes += requestBytes;
-    // Rejections are handled below, in order.
-    response.catch(() => undefined);
-    void this.#responses.run(async () => {
-      try {
-        const message = await response;
-        const bytes = encodeRaftResponse(toWireResponse(message, this.#options.id));
-        if (!this.#stream.destroyed) this.#stream.write(bytes);
-        if (this.#stream.writableNeedDrain) await drained(this.#stream);
-      } catch (error) {
-        this.#options.onError(error);
-        // Close the connection, because without this response the later ones cannot be matched to
-        // their requests.
-        this.#stream.destroy();
-      }
-      this.#pending -= 1;
-      this.#pendingBytes -= requestBytes;
-      this.#options.onAnswered();
-      this.#onCapacity?.();
-      this.#onCapacity = undefined;
-    });
+    if (this.#pending > 1) {
+      // Rejections are handled below, in order.
+      response.catch(() => undefined);
+      await this.#answered;
+    }
+    try {
+      const bytes = encodeRaftResponse(toWireResponse(await response, this.#options.id));
+      if (!this.#stream.destroyed) this.#stream.write(bytes);
+      if (this.#stream.writableNeedDrain) await drained(this.#stream);
+    } catch (error) {
+      this.#options.onError(error);
+      // Close the connection, because without this response the later ones cannot be matched to
+      // their requests.
+      this.#stream.destroy();
+    }
+    this.#pending -= 1;
+    this.#pendingBytes -= requestBytes;
+    this.#options.onAnswered();
+    this.#onCapacity?.();
+    this.#onCapacity = undefined;
   }
 }
 

@@ -156,13 +156,15 @@ export class StreamTransport implements Transport, Disposable {
       if (omitted) logger.warn("refused a raft message", { from, reason, ...omitted });
     };
 
-    const handle: Handler = async (request, body) => {
-      if (this.#handler === undefined) throw new RollcallError("net/dial", "raft is not running");
+    const handle: Handler = (request, body) => {
+      if (this.#handler === undefined) {
+        return Promise.reject(new RollcallError("net/dial", "raft is not running"));
+      }
       const sender = senderOf(request);
       if (!isKnown(sender)) {
         this.#options.onUnknown?.(from);
         const text = `${sender} is neither in the Raft configuration nor a server in the gossip pool`;
-        throw new RollcallError("wire/malformed", text);
+        return Promise.reject(new RollcallError("wire/malformed", text));
       }
 
       onRequest?.();

@@ -117,6 +117,7 @@ export class SegmentChain implements AsyncDisposable {
   async write(entries: readonly WalEntry[], segmentStart?: SegmentStart): Promise<void> {
     try {
       if (!this.#isWritten) await this.#writeBatch(entries, segmentStart);
+      this.#lastTerm = entries.at(-1)?.term ?? segmentStart?.previousTerm ?? this.#lastTerm;
       this.#isWritten = true;
       if (!this.#isRecorded) await this.saveExtent();
       this.#isWritten = false;
@@ -163,7 +164,7 @@ export class SegmentChain implements AsyncDisposable {
     return filledBytes === this.#filledBytes && segments.at(-1) === this.#segments.at(-1)?.name;
   }
 
-  async #writeBatch(entries: readonly WalEntry[], segmentStart?: SegmentStart): Promise<void> {
+  #writeBatch(entries: readonly WalEntry[], segmentStart?: SegmentStart): Promise<void> {
     const active = this.#segments.at(-1);
     const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
     // An empty segment accepts a batch of any size.
@@ -171,11 +172,9 @@ export class SegmentChain implements AsyncDisposable {
       active !== undefined &&
       (active.end + bytes <= this.#options.segmentMaxBytes || active.lastIndex < active.firstIndex);
     if (active !== undefined && fits && this.#isAppendable && segmentStart === undefined) {
-      await this.#appendTo(active, entries, bytes);
-    } else {
-      await this.#rotate(segmentStart ?? this.#nextStart(), entries, bytes);
+      return this.#appendTo(active, entries, bytes);
     }
-    this.#lastTerm = entries.at(-1)?.term ?? segmentStart?.previousTerm ?? this.#lastTerm;
+    return this.#rotate(segmentStart ?? this.#nextStart(), entries, bytes);
   }
 
   /**
@@ -264,7 +263,7 @@ export class SegmentChain implements AsyncDisposable {
     const batch = this.#buffer(fileBytes - end);
     const place = { sequence, start: end };
     const offsets = writeRecords(batch, { place, at: end, entries });
-    batch.fill(FILL, bytes);
+    if (grows) batch.fill(FILL, bytes);
     try {
       await file.write(end, batch);
       await file.sync();

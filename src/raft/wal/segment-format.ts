@@ -158,7 +158,7 @@ export function writeRecord(
   const end = head + recordBytes(length);
   const mask = maskFor(bytes, at + RECORD_HEAD_BYTES);
   writeMasked(into, body, bytes, mask);
-  into.fill(PADDING, body + length, end);
+  for (let padded = body + length; padded < end; padded += 1) into[padded] = PADDING;
   into[head] = ENTRY_KIND;
   into[head + 1] = mask;
   into.writeUInt16LE(0, head + 2);

@@ -70,10 +70,11 @@ export class WalWriter implements AsyncDisposable {
 
   /** The lowest index that may not be durable; Infinity if all are. */
   get firstPendingIndex(): number {
-    return this.#all().reduce((lowest, { change }) => {
-      const [first] = change.kind === "append" ? change.entries : [];
-      return Math.min(lowest, first?.index ?? lowest);
-    }, Number.POSITIVE_INFINITY);
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const { change } of this.#all()) {
+      if (change.kind === "append") lowest = Math.min(lowest, change.entries[0]?.index ?? lowest);
+    }
+    return lowest;
   }
 
   /**
@@ -131,7 +132,7 @@ export class WalWriter implements AsyncDisposable {
   async #complete(group: readonly PendingChange[]): Promise<void> {
     for (let failures = 0; ; failures += 1) {
       try {
-        await this.#perform(group.map(({ change }) => change));
+        await this.#perform(group);
         if (group[0]?.change.kind !== "withoutRetry") this.#setOutage(undefined);
         for (const { resolve } of group) resolve();
         break;
@@ -153,18 +154,18 @@ export class WalWriter implements AsyncDisposable {
     }
   }
 
-  async #perform(changes: readonly Change[]): Promise<void> {
-    const [first] = changes;
-    const last = changes.at(-1);
-    if (first?.kind === "withoutRetry") await first.run();
-    else if (last?.kind === "hardState") await this.#options.disk.saveHardState(last.hardState);
-    else {
-      const entries = changes.flatMap((change) => (change.kind === "append" ? change.entries : []));
-      await this.#options.disk.write(
-        entries,
-        first?.kind === "startSegment" ? first.segmentStart : undefined,
-      );
+  #perform(group: readonly PendingChange[]): Promise<void> {
+    const { disk } = this.#options;
+    const first = group[0]?.change;
+    const last = group.at(-1)?.change;
+    if (first?.kind === "withoutRetry") return first.run();
+    if (last?.kind === "hardState") return disk.saveHardState(last.hardState);
+
+    const entries: WalEntry[] = [];
+    for (const { change } of group) {
+      if (change.kind === "append") for (const entry of change.entries) entries.push(entry);
     }
+    return disk.write(entries, first?.kind === "startSegment" ? first.segmentStart : undefined);
   }
 
   /** Removes from the queue the first change and those that can be combined with it. */
@@ -195,7 +196,7 @@ export class WalWriter implements AsyncDisposable {
   }
 
   #all(): readonly PendingChange[] {
-    return [...this.#group, ...this.#queue];
+    return this.#group.length === 0 ? this.#queue : [...this.#group, ...this.#queue];
   }
 }
 

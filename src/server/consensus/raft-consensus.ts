@@ -315,13 +315,13 @@ export class RaftConsensus implements Consensus {
     return await committing;
   }
 
-  async apply(command: Command, stamp?: CommandStamp): Promise<ApplyResult> {
-    const entries = this.#options.entriesOf(command, stamp);
-    const [first] = entries;
-    return this.#call(async (raft) => {
+  apply(command: Command, stamp?: CommandStamp): Promise<ApplyResult> {
+    return this.#call((raft) => {
+      const entries = this.#options.entriesOf(command, stamp);
+      const first = entries[0];
       if (first !== undefined && entries.length === 1) return raft.apply(first.data);
       // The result of the last entry is the command's result.
-      return (await raft.applyAll(entries)).at(-1) as ApplyResult;
+      return raft.applyAll(entries).then((results) => results.at(-1) as ApplyResult);
     });
   }
 

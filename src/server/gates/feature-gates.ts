@@ -116,14 +116,15 @@ export class FeatureGates implements Gates {
   blockerOf(name: GateName): string | undefined {
     const { ownId, servers, peerIds, isUnproven } = this.#options;
     const gate: Gate = GATES[name];
-    const counts = (id: string): boolean => !isUnproven(id);
-    const known = servers().filter(({ id }) => counts(id));
+    const known = servers();
     // A development agent does not advertise the features of Rollcall, so add them to its own tags.
-    const tagsOf = ({ id, tags }: KnownServer): ServerTags =>
-      id === ownId ? { ...tags, Features: { ...tags.Features, pv: 1, hp: 1 } } : tags;
+    const isMetBy = ({ id, tags }: KnownServer): boolean =>
+      gate.isMetBy(tags) ||
+      (id === ownId && gate.isMetBy({ ...tags, Features: { ...tags.Features, pv: 1, hp: 1 } }));
+    const isUnknown = (id: string): boolean => !known.some((server) => server.id === id);
     return (
-      known.find((server) => !gate.isMetBy(tagsOf(server)))?.name ??
-      [ownId, ...peerIds().filter(counts)].find((id) => !known.some((server) => server.id === id))
+      known.find((server) => !isMetBy(server) && !isUnproven(server.id))?.name ??
+      (isUnknown(ownId) ? ownId : peerIds().find((id) => isUnknown(id) && !isUnproven(id)))
     );
   }
 

@@ -277,12 +277,17 @@ export function timeTransport(transport: Transport, timing: Timing): Transport {
     if (metrics === undefined) known.set(id, (metrics = sentRpcMetrics(id)));
     return metrics;
   };
-  const timeSent = async <T>(metric: PeerMetric, send: () => Promise<T>): Promise<T> => {
+  const timeSent = async <T>(
+    metric: PeerMetric,
+    send: () => Promise<T>,
+    onResponse?: () => void,
+  ): Promise<T> => {
     const startedAt = clock.now();
     const response = await send();
     const tookMs = clock.now() - startedAt;
     meter.sample(metric.name, tookMs, metric.labels);
     meter.sample(metric.nameWithId, tookMs);
+    onResponse?.();
     return response;
   };
   return {
@@ -290,12 +295,11 @@ export function timeTransport(transport: Transport, timing: Timing): Transport {
       if (request.kind !== "appendEntries") return transport.send(to, request);
       const { heartbeat, rpc, logs } = metricsOf(to);
       if (isHeartbeat(request)) return timeSent(heartbeat, () => transport.send(to, request));
-      return timeSent(rpc, async () => {
-        const response = await transport.send(to, request);
+      const count = (): void => {
         meter.count(logs.name, request.entries.length, logs.labels);
         meter.count(logs.nameWithId, request.entries.length);
-        return response;
-      });
+      };
+      return timeSent(rpc, () => transport.send(to, request), count);
     },
     sendSnapshot: (to, request, body) =>
       timeSent(metricsOf(to).snapshot, () => transport.sendSnapshot(to, request, body)),

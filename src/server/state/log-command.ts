@@ -263,7 +263,7 @@ export function faultOfCommand(encoded: Uint8Array, skipsType?: SkipsType): stri
  * @throws {RollcallError} `wire/malformed`, also for other unknown types
  */
 function typeOf(encoded: Uint8Array, skipsType?: SkipsType): Command["type"] | undefined {
-  const [lead] = encoded;
+  const lead = encoded[0];
   if (lead === undefined) throw new RollcallError("wire/malformed", "an empty log command");
   const code = lead & ~IGNORE_FLAG;
   const type = TYPE_BY_CODE.get(code);

@@ -23,6 +23,7 @@ import type { RecordChange, PreparingObserver, Tables } from "../state/index.ts"
 export type AcceptsFence = (fence: number, lowest: number, highest: number) => boolean;
 
 export class LockFences implements PreparingObserver {
+  readonly table = "kv";
   /** The lowest valid fencing number of each lock that is held, by its key. */
   readonly #lowest = new Map<string, number>();
   readonly #accepts: AcceptsFence;

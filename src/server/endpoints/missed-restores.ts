@@ -26,10 +26,6 @@ export class MissedRestores implements StoreObserver {
     this.#store = store;
   }
 
-  applied(): boolean {
-    return false;
-  }
-
   restored(): void {
     this.#loadedAt = this.#clock.now();
   }

@@ -73,6 +73,7 @@ export class Purger implements Disposable {
   start(): void {
     const { store } = this.#options;
     this.#subscription = store.observe({
+      table: "systemMetadata",
       applied: ({ systemMetadata }, _index, changes) => {
         // The command of a purge changes only its record and an index, so long lists are skipped.
         const isPurge =

@@ -92,7 +92,7 @@ export class LeaderLoop implements AsyncDisposable {
       this.#tombstones.restart(hasTombstones ? store.lastIndex : 0);
     };
     restart();
-    store.observe({ applied: () => false, restored: restart });
+    store.observe({ restored: restart });
   }
 
   /** Establishes leadership if this server is the leader already. */

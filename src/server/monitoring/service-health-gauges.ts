@@ -91,7 +91,7 @@ class InstanceCounter implements StoreObserver, Disposable {
     );
   }
 
-  applied: StoreObserver["applied"] = ({ services, checks }, _index, changes) => {
+  applied: NonNullable<StoreObserver["applied"]> = ({ services, checks }, _index, changes) => {
     for (const { table, previous, next } of changes) {
       if (table !== services && table !== checks) continue;
       this.#changedNodes.add(foldCase(((next ?? previous) as { readonly Node: string }).Node));

@@ -125,7 +125,6 @@ export function createBackups(
     timer = platform.clock.after(0, () => backups.serverChanged());
   };
   store.observe({
-    applied: () => false,
     restored() {
       restoredIndex = consensus.snapshot.index;
       onChange();

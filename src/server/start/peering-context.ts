@@ -78,6 +78,7 @@ export function createPeeringContext(setup: Setup, options: PeeringOptions): Pee
         );
       if (store.view().peerings.all().length > 0) update();
       const observer = store.observe({
+        table: "peerings",
         applied: (tables, _, changes) => {
           if (changes.some(({ table }) => table === tables.peerings)) update();
           return false;

@@ -13,7 +13,7 @@
  *    was restored.
  * 4. A command makes exactly those cached results stale whose dependencies it changed.
  */
-import { runSteps, type Steps } from "../../collections/index.ts";
+import { ITEMS_PER_STEP, runSteps, type Steps } from "../../collections/index.ts";
 import { RollcallError } from "../../errors/index.ts";
 import type { Command, TxnOp, TxnResponse } from "../../model/index.ts";
 import type { CommandStamp } from "./command-stamp.ts";
@@ -23,7 +23,14 @@ import { ReadView } from "./read-view.ts";
 import { CachedResult, ResultCache, estimateResultBytes } from "./result-cache.ts";
 import { earlyReapedIndexOf, recordEarlyReaping } from "./kv/early-reaping.ts";
 import { updateSessionChecks } from "./catalog/session-checks.ts";
-import { cloneTables, emptyTables, listTables, sizeOfTables, type Tables } from "./tables.ts";
+import {
+  cloneTables,
+  emptyTables,
+  listTables,
+  sizeOfTables,
+  type TableName,
+  type Tables,
+} from "./tables.ts";
 import { applyTxn } from "./txn-write.ts";
 import { ValueArena } from "./value-arena.ts";
 import { dependency, WatchRegistry, type ChangedDependencies } from "./watch-registry.ts";
@@ -47,6 +54,8 @@ export interface RestoredState {
 
 /** Sees every change, just before the blocking queries that depend on it. */
 export interface StoreObserver {
+  /** The only table that concerns this observer, which is spared short commands on other tables. */
+  readonly table?: TableName;
   /**
    * Called with the changes of each command that was applied.
    *
@@ -54,7 +63,7 @@ export interface StoreObserver {
    *   `stamps`
    * @returns whether results that contain the recorded changes are stale
    */
-  applied(
+  applied?(
     tables: Tables,
     index: number,
     changes: readonly RecordChange[],
@@ -65,14 +74,14 @@ export interface StoreObserver {
 }
 
 /** An observer that needs more than a comparison or two for each of a million changes. */
-export interface PreparingObserver extends Pick<StoreObserver, "restored"> {
+export interface PreparingObserver extends Pick<StoreObserver, "table" | "restored"> {
   /**
    * Examines the changes of a command before readers see them. Each step sees the changed tables,
    * so it must not call `Store.read`, whose results are shared.
    *
    * @returns the function that is called in place of `StoreObserver.applied`
    */
-  prepare(...applied: Parameters<StoreObserver["applied"]>): Steps<() => boolean>;
+  prepare(...applied: Parameters<Required<StoreObserver>["applied"]>): Steps<() => boolean>;
 }
 
 type Observer = StoreObserver | PreparingObserver;
@@ -80,8 +89,13 @@ type Observer = StoreObserver | PreparingObserver;
 /** A command that has made its changes, but has not yet shown them to readers. */
 interface PreparedCommand {
   readonly value: ApplyValue;
-  /** The function that tells each observer about the changes. */
-  readonly notices: readonly (readonly [Observer, () => boolean])[];
+  readonly notices: readonly Notice[];
+}
+
+/** An observer, and the function that tells it about the changes of a command. */
+interface Notice {
+  readonly observer: Observer;
+  readonly notify: () => boolean;
 }
 
 /**
@@ -234,16 +248,23 @@ export class Store {
 
     // This loop also visits the observers that are added during its pauses, so it must come last.
     const { tables, index, changes } = tx;
-    const notices: [Observer, () => boolean][] = [];
+    const isShort = changes.length <= ITEMS_PER_STEP;
+    const notices: Notice[] = [];
     for (const observer of this.#observers.keys()) {
+      const own = isShort && observer.table !== undefined ? tables[observer.table] : undefined;
+      if (own !== undefined && !changes.some(({ table }) => table === own)) continue;
       try {
-        const notify =
-          "prepare" in observer
-            ? yield* observer.prepare(tables, index, changes, stamp)
-            : () => observer.applied(tables, index, changes, stamp);
-        notices.push([observer, notify]);
+        if ("prepare" in observer) {
+          notices.push({
+            observer,
+            notify: yield* observer.prepare(tables, index, changes, stamp),
+          });
+        } else if (observer.applied !== undefined) {
+          const notify = (): boolean => observer.applied?.(tables, index, changes, stamp) === true;
+          notices.push({ observer, notify });
+        }
       } catch (error) {
-        notices.push([observer, () => rethrow(error)]);
+        notices.push({ observer, notify: () => rethrow(error) });
       }
     }
     return { value, notices };
@@ -251,7 +272,7 @@ export class Store {
 
   #commit(tx: WriteTx, { value, notices }: PreparedCommand): ApplyResult {
     const failures: (() => void)[] = [];
-    for (const [observer, notify] of notices) {
+    for (const { observer, notify } of notices) {
       const onFailure = this.#observers.get(observer);
       if (onFailure === undefined) continue;
       try {

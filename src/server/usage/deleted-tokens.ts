@@ -28,6 +28,7 @@ export interface DeletedToken {
 }
 
 export class DeletedTokens implements PreparingObserver {
+  readonly table = "aclTokens";
   readonly #store: Store;
   readonly #datacenter: string;
   readonly #byAccessor: SizedCache<AclToken>;

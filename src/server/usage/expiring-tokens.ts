@@ -75,6 +75,7 @@ const toDated = (token: AclToken): Dated => ({
  * and exchange them, because a snapshot has no trace of a deleted token.
  */
 export class ExpiringTokens implements PreparingObserver {
+  readonly table = "aclTokens";
   readonly #clock: Clock;
   readonly #store: Store;
   readonly #table: UsageTable;

@@ -45,6 +45,7 @@ interface Loss {
 }
 
 export class LostServices implements PreparingObserver {
+  readonly table = "services";
   readonly #clock: Clock;
   readonly #store: Store;
   /** The losses by the name of the service after `foldCase`, the oldest first. */

@@ -68,6 +68,11 @@ export interface RaftTimings {
    */
   readonly commitPauseMs?: number;
   /**
+   * The longest time for which entries wait for a follower that the commits don't need. By default,
+   * all followers get each entry at once. See late-followers.ts.
+   */
+  readonly lateFollowerMs?: number;
+  /**
    * The longest interval between two heartbeats. Without this limit, the interval is one to two
    * tenths of the heartbeat timeout.
    */
@@ -163,6 +168,8 @@ export interface Progress {
   sentCommit: Index;
   /** When `sentCommit` was sent. An idle follower gets it again after a heartbeat timeout. */
   sentCommitAt: number;
+  /** How often in a row the follower has acknowledged entries that were committed already. */
+  lateResponses: number;
   /** The value of `Leadership.round` when the latest heartbeat or entries were sent. */
   sentRound: number;
   /**

@@ -6,6 +6,7 @@ import type { CoreState, Leadership, Progress } from "./core-state.ts";
 import type { SentRequest } from "./effects.ts";
 import { becomeFollower } from "./election.ts";
 import type { Entry } from "./entry.ts";
+import { countLateResponse, hasFollowerReads } from "./late-followers.ts";
 import type { AppendEntriesResponse, InstallSnapshotResponse } from "./messages.ts";
 import {
   backOff,
@@ -22,11 +23,6 @@ import {
  * commit.
  */
 const READERS_COMMIT_MS = 1;
-/**
- * The time after a request for a read index during which `READERS_COMMIT_MS` applies, in heartbeat
- * timeouts.
- */
-const READERS_TIMEOUTS = 2;
 /**
  * Rejections in a row after which each attempt waits. The doubling steps find a match in far fewer.
  */
@@ -147,7 +143,10 @@ function acceptResponse(
 function onMatch(core: CoreState, id: ServerId, peer: Progress, lastIndex: number): void {
   peer.failures = 0;
   peer.mismatches = 0;
-  if (lastIndex > peer.matchIndex) peer.matchIndex = lastIndex;
+  if (lastIndex > peer.matchIndex) {
+    peer.matchIndex = lastIndex;
+    countLateResponse(core, peer, lastIndex);
+  }
   peer.nextIndex = Math.max(peer.nextIndex, peer.matchIndex + 1);
   if (peer.mode === "probe") peer.mode = "pipeline";
   scheduleCommitUpdate(core, peer);
@@ -158,13 +157,12 @@ function onMatch(core: CoreState, id: ServerId, peer: Progress, lastIndex: numbe
 function scheduleCommitUpdate(core: CoreState, peer: Progress): void {
   const { leadership, now, commitIndex } = core;
   if (leadership === undefined || peer.sentCommit >= commitIndex) return;
-  leadership.commitAt = Math.min(leadership.commitAt, now + commitDelayMs(core, leadership));
+  leadership.commitAt = Math.min(leadership.commitAt, now + commitDelayMs(core));
 }
 
 /** Returns for how long the leader waits for new entries, which would carry its commit index. */
-function commitDelayMs({ now, options }: CoreState, { followerReadAt }: Leadership): number {
-  const hasReaders = now - followerReadAt < READERS_TIMEOUTS * options.heartbeatTimeoutMs;
-  return hasReaders ? READERS_COMMIT_MS : options.commitTimeoutMs;
+function commitDelayMs(core: CoreState): number {
+  return hasFollowerReads(core) ? READERS_COMMIT_MS : core.options.commitTimeoutMs;
 }
 
 function onMismatch(
@@ -240,7 +238,7 @@ export function advanceCommit(core: CoreState, leadership: Leadership): void {
   if (!options.rules.mayCommit(log.termAt(index) ?? 0, core.term)) return;
   core.commitThrough(index);
   const isPrompt = core.now >= leadership.promptCommitFrom;
-  leadership.commitAt = core.now + (isPrompt ? 0 : commitDelayMs(core, leadership));
+  leadership.commitAt = core.now + (isPrompt ? 0 : commitDelayMs(core));
   leadership.promptCommitFrom = core.now + (options.commitPauseMs ?? Number.POSITIVE_INFINITY);
   if (log.configurationIndex <= index && !isVoter(log.configuration, options.id)) {
     // A leader steps down once a configuration without its vote is committed (thesis §4.2.2), after

@@ -12,6 +12,7 @@
 import type { ServerId } from "./configuration.ts";
 import type { CoreState, Leadership, Progress } from "./core-state.ts";
 import type { Entry, Index } from "./entry.ts";
+import { lateBatchAt } from "./late-followers.ts";
 
 /** The largest number of heartbeats that one follower may leave unanswered. */
 const HEARTBEATS_MAX = 4;
@@ -53,7 +54,7 @@ export function replicateToAll(core: CoreState): void {
 export function replicateTo(core: CoreState, id: ServerId): void {
   const peer = core.leadership?.progress.get(id);
   if (peer === undefined || peer.mode === "snapshot" || peer.isLoading) return;
-  if (core.now < peer.retryAt) return;
+  if (core.now < peer.retryAt || core.now < (lateBatchAt(core, peer) ?? core.now)) return;
   const inflightMax = inflightMaxOf(core, peer);
   while (peer.inflight < inflightMax && peer.nextIndex <= core.log.lastIndex) {
     if (!sendFrom(core, id, peer)) return;
@@ -97,13 +98,18 @@ export function sendHeartbeats(core: CoreState): void {
   for (const id of core.leadership?.progress.keys() ?? []) sendHeartbeat(core, id);
 }
 
-/** Returns when to retry the next failed follower. */
+/** Returns when to retry the next failed follower, or to send a late follower its next batch. */
 export function retryDueAt(core: CoreState, { progress }: Leadership): number {
   let due = Number.POSITIVE_INFINITY;
   for (const peer of progress.values()) {
     const isIdle = peer.mode !== "snapshot" && !peer.isLoading && peer.inflight === 0;
     const hasWork = peer.nextIndex <= core.log.lastIndex || peer.sentCommit < core.commitIndex;
     if (isIdle && hasWork && peer.mode === "probe") due = Math.min(due, peer.retryAt);
+
+    const batchAt = peer.nextIndex <= core.log.lastIndex ? lateBatchAt(core, peer) : undefined;
+    if (batchAt !== undefined && !peer.isLoading && peer.inflight < inflightMaxOf(core, peer)) {
+      due = Math.min(due, Math.max(batchAt, peer.retryAt));
+    }
   }
   return due;
 }
@@ -118,6 +124,7 @@ function newProgress(next: number): Progress {
     isLoading: false,
     sentCommit: 0,
     sentCommitAt: Number.NEGATIVE_INFINITY,
+    lateResponses: 0,
     sentRound: 0,
     acceptedRound: 0,
     acceptedAt: Number.NEGATIVE_INFINITY,

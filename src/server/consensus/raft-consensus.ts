@@ -40,6 +40,8 @@ const COMMIT_TIMEOUT_MS = 50;
  * wakes the blocking queries of followers. The writes of a series need no additional message.
  */
 const COMMIT_PAUSE_MS = 5;
+/** The longest delay of entries for a follower that keeps answering after their commit. */
+const LATE_FOLLOWER_MS = 10;
 
 const LIMITS = {
   batchEntriesMax: 256,
@@ -211,6 +213,7 @@ export class RaftConsensus implements Consensus {
       leaseTimeoutMs: LEASE_TIMEOUT_MS * multiplier,
       commitTimeoutMs: COMMIT_TIMEOUT_MS,
       commitPauseMs: COMMIT_PAUSE_MS,
+      lateFollowerMs: LATE_FOLLOWER_MS,
       contactMs: HEARTBEAT_INTERVAL_MS,
       snapshotIntervalMs: settings.snapshotIntervalMs,
       snapshotThreshold: settings.snapshotThreshold,

@@ -369,6 +369,18 @@ export const TOOL_LIMITS = {
     reason:
       "How long `rollcall kv sync` waits for a transaction's response before reporting the result as unknown.",
   },
+  push_silence: {
+    value: 120,
+    unit: "seconds",
+    reason:
+      "How long a machine stays locked for a `rollcall secure push` that it no longer hears from.",
+  },
+  push_output_size: {
+    value: 16 * MIB,
+    unit: "bytes",
+    reason:
+      "The size of everything that one machine sends to `rollcall secure push`. The push fails on a machine that sends more.",
+  },
   export_name_size: {
     value: 255,
     unit: "bytes",

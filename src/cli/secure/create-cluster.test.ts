@@ -9,7 +9,7 @@ import { query, showMessage } from "../../dns/testkit.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import type { Token } from "../acl/token-kind.ts";
 import { BACKUP_NAME, initSecureWorld, type SecureWorld } from "./create-cluster.testkit.ts";
-import { updateRecord } from "./directory/index.ts";
+import { updateRecord, writeFile } from "./directory/index.ts";
 
 const CREATE = "secure create-tokens -timeout=40s";
 const RESTORE = "backup restore -new-cluster -from=saved -timeout=40s";
@@ -100,6 +100,22 @@ describe("secure create-tokens", () => {
     await unmark(site);
     expect(await site.run(CREATE)).toMatchObject(failure("none of this directory's tokens"));
     expect(await site.run(`${CREATE} -recreate`)).toMatchObject(SUCCESS);
+  });
+
+  test("creates no empty cluster while the servers' backup location has a backup", async () => {
+    await using site = await initSecureWorld(1);
+    await site.write("secure/server-1/z.hcl", 'backup { path = "/backups" }');
+    const server = await site.boot("server-1");
+    const { disk } = server.platform;
+    await site.clock.until(disk.makeDirectory("/backups"));
+    for (const name of [BACKUP_NAME, BACKUP_NAME.replace("dc1", "dc2")]) {
+      await site.clock.until(writeFile(disk, `/backups/${name}`, ""));
+    }
+    expect(await site.run(CREATE)).toMatchObject(failure(`/backups has its backup ${BACKUP_NAME}`));
+    expect(await hasLog(server)).toBe(false);
+
+    await site.clock.until(disk.remove(`/backups/${BACKUP_NAME}`));
+    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
   });
 
   test("creates one cluster for two operators at once", async () => {

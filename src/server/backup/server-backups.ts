@@ -5,7 +5,9 @@
 import { parseBackupLocation } from "../../config/index.ts";
 import { NO_BACKUPS, type BackupStatus } from "../../model/index.ts";
 import { pause, type Gauge } from "../../platform/index.ts";
+import { mostCompleteBackup, type BackupName } from "./backup-name.ts";
 import { BackupSchedule, type BackupScheduleOptions } from "./backup-schedule.ts";
+import { openBackupStorage } from "./open-storage.ts";
 
 interface ServerBackupsOptions extends BackupScheduleOptions {
   /** Returns whether this server follows a leader, or is the leader, and keeps up with the log. */
@@ -55,6 +57,15 @@ export class ServerBackups implements Disposable {
       await pause(this.#options.platform.clock, waitMs, this.#schedule.firstRound);
     }
     return this.#isResponsible ? this.#schedule.status : NO_BACKUPS;
+  }
+
+  /** Returns the stored backup of this datacenter that a restore would use, if there is one. */
+  async findStored(signal: AbortSignal): Promise<BackupName | undefined> {
+    const { platform, location, datacenter } = this.#options;
+    const storage = await openBackupStorage(platform, parseBackupLocation(location), signal);
+    return mostCompleteBackup(
+      (await storage.list()).filter((one) => one.datacenter === datacenter),
+    );
   }
 
   get gauges(): readonly Gauge[] {

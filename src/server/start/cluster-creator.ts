@@ -19,6 +19,7 @@ import {
 import { paced, waitAtMost, type Clock } from "../../platform/index.ts";
 import type { FirstSnapshot, Peer } from "../../raft/index.ts";
 import type { KnownServer, RpcPool } from "../../rpc/index.ts";
+import type { BackupName, ServerBackups } from "../backup/index.ts";
 import type { FeatureGates } from "../gates/feature-gates.ts";
 import { keepOwnPurges } from "../history/index.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";
@@ -27,7 +28,7 @@ import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, encodeSnapshot, ReadView, type Store } from "../state/index.ts";
 import type { RaftConsensus } from "../consensus/raft-consensus.ts";
 
-/** The time that another server has to report its log. */
+/** The time that another server has to report its log, and the storage to list its backups. */
 const ANSWER_TIMEOUT_MS = 3000;
 /** The longest pause in the upload of a backup, during which no other request can succeed. */
 const UPLOAD_PAUSE_MS = 30_000;
@@ -43,6 +44,7 @@ interface CreatorParts {
   readonly store: Store;
   readonly quota: StorageQuota;
   readonly rpc: RpcPool;
+  readonly backups: ServerBackups | undefined;
 }
 type Backup = NonNullable<Parameters<ClusterCreation["create"]>[1]>;
 type SurveyedServer = Peer & NonNullable<ClusterState["Servers"]>[number];
@@ -105,6 +107,7 @@ export class ClusterCreator implements ClusterCreation, Disposable {
     this.#isCreating = true;
     try {
       const voters = await this.#findVoters(names);
+      if (backup === undefined) await this.#requireNoBackup();
       const snapshot = backup && (await this.#readBackup(backup));
       const isCreated = await this.#parts.consensus.create(voters, snapshot, async () => {
         // The upload and the writing of a backup can take minutes.
@@ -132,6 +135,26 @@ export class ClusterCreator implements ClusterCreation, Disposable {
     const reason = validateCreation(this.#stateOf(servers), names);
     if (reason !== undefined) throw conflict(reason);
     return servers.filter(({ ReadReplica }) => !ReadReplica);
+  }
+
+  /**
+   * A backup shows that the datacenter has lost its data, which the operator's files may not know.
+   * A storage that is down doesn't prevent a new cluster, whose status then reports it.
+   *
+   * @throws {RollcallError} `request/refused` if this server's storage has a backup
+   */
+  async #requireNoBackup(): Promise<void> {
+    const { platform, logger, config } = this.#setup;
+    let found = undefined as BackupName | undefined;
+    const finding = this.#parts.backups?.findStored(this.#stopped.signal).then(
+      (name) => (found = name),
+      (error: unknown) => logger.warn("failed to look for backups", { error: messageOf(error) }),
+    );
+    if (finding !== undefined) await waitAtMost(platform.clock, ANSWER_TIMEOUT_MS, finding);
+    if (found === undefined) return;
+    throw refused(
+      `${config.datacenter} had a cluster before: ${config.backup.path || config.backup.s3} has its backup ${found.text}. Restore it, or move that datacenter's backups elsewhere to start with an empty cluster (docs/runbooks/restore.md#after-losing-all-servers)`,
+    );
   }
 
   /** Verifies and decodes a whole backup, and returns the snapshot that the log continues. */

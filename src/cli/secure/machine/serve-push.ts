@@ -1,5 +1,6 @@
 /** Answers the requests of `push` on standard input, one at a time. */
 import { messageOf } from "../../../errors/index.ts";
+import { TOOL_LIMITS } from "../../../limits/index.ts";
 import type { Platform } from "../../../platform/index.ts";
 import { LocalMachine } from "./local-machine.ts";
 import { readLines } from "../../base/read-lines.ts";
@@ -7,7 +8,7 @@ import { MARKER } from "./remote-command.ts";
 import type { MachineRequests, ReplyLine, RequestName } from "./requests.ts";
 
 /** The time without a request or a heartbeat after which the lock is given up. */
-const SILENCE_MAX_MS = 120_000;
+const SILENCE_MAX_MS = 1000 * TOOL_LIMITS.push_silence.value;
 
 /** Resolves at the end of the input, or after a long silence. A request is never cut short. */
 export async function servePush(

@@ -1,5 +1,6 @@
 /** One connection to a machine through the system's `ssh`. It holds that machine's lock. */
 import { Duplex, PassThrough } from "node:stream";
+import { TOOL_LIMITS } from "../../../limits/index.ts";
 import { deadlineSignal, waitAtMost, type Platform } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
 import { printable } from "../../output/table.ts";
@@ -30,7 +31,7 @@ const OUTPUT_MAX_BYTES = 4096;
 /** When `sudo` refuses, it quotes the whole remote command. */
 const LINE_MAX_LENGTH = 200;
 /** The limit for all replies of a machine, so that endless output can't exhaust the memory. */
-const RECEIVED_MAX_BYTES = 16 * 1024 * 1024;
+const RECEIVED_MAX_BYTES = TOOL_LIMITS.push_output_size.value;
 const CLOSE_TIMEOUT_MS = 5000;
 const READ_TIMEOUT_MS = 2 * 60_000;
 /** The limit for an upload or a change. The unit gives an agent ten minutes to start. */

@@ -3,6 +3,7 @@ import { SAME_TIME_AGENTS_MAX } from "../fleet/settings.ts";
 import { SAMPLE_SECONDS, WARM_UP_SECONDS } from "../harness/load.ts";
 import type { Entry, Results, Run } from "../harness/results.ts";
 import { sum } from "../harness/statistics.ts";
+import { surveySection } from "../survey/section.ts";
 import {
   compare,
   formatNumber,
@@ -207,7 +208,7 @@ ${table(groups)}
 
 ![The table's ratios as a bar chart](../docs/drawings/benchmark.svg)
 
-${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}## How to read the results
+${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}${results.survey ? surveySection(results.survey) : ""}## How to read the results
 
 - All figures in a row come from the round with the median ratio to Consul. The range of the rounds is in parentheses. A row without a range has only one round, so it is less certain. A "p99 of all rounds" pools the samples of every round instead.
 - **Share of bare Node** compares Rollcall with a [minimal server](harness/bare-agent.mjs) on the same Node version. That server has a log and a fixed leader, but no elections, gossip, checksums or validation, and it returns canned catalog and DNS responses.

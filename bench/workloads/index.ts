@@ -1,5 +1,6 @@
 /** All workloads, in the order of the page. */
 import type { Comparison, Workload } from "../harness/workload.ts";
+import { surveyWorkload } from "../survey/survey.ts";
 import { clusterWorkload } from "./cluster.ts";
 import { coldWorkload } from "./cold.ts";
 import { failoverWorkload, leaderRestartWorkload } from "./failover.ts";
@@ -31,4 +32,9 @@ export const COMPARISONS: readonly Comparison[] = [
   idleWorkload,
   coldWorkload,
 ];
-export const WORKLOADS: readonly Workload[] = [...COMPARISONS, scaleOutWorkload, sizingWorkload];
+export const WORKLOADS: readonly Workload[] = [
+  ...COMPARISONS,
+  scaleOutWorkload,
+  sizingWorkload,
+  surveyWorkload,
+];

@@ -16,6 +16,8 @@ export interface SurveyRow {
 export interface Stage {
   /** The paths of blocking queries. Each has one watcher for each service. */
   readonly watched?: readonly string[];
+  /** Whether the servers lack the usual records, whose cost would hide that of the calls. */
+  readonly isEmpty?: true;
   /** Steps that follow the usual records. */
   readonly setUp?: (scale: number) => readonly Step[];
   readonly rows: readonly SurveyRow[];
@@ -60,8 +62,6 @@ const KNOWN_ROWS = [
   known("token-delete", "Delete a token", LIVES.token[1], { before: [LIVES.token[0]], count: 100 }),
   known("metrics", "The agent's metrics as JSON", "GET agent/metrics"),
   known("metrics-prometheus", "The agent's metrics for Prometheus", "GET agent/metrics?format=prometheus"),
-  known("first-intentions", "Write the first 100 intentions to one destination", intentionTo("hub")[0], { after: ["DELETE config/service-intentions/hub"], count: 100 }),
-  known("first-resolvers", "Write the first 100 resolvers", LIVES.resolver[0], { after: [LIVES.resolver[1]], count: 100 }),
   known("leaf", "A new leaf certificate", "GET agent/connect/ca/leaf/$mark", { has: "BEGIN CERTIFICATE" }),
   known("kv-import", "`kv import` of 1,000 keys", "rollcall kv import @keys.json", { after: ["DELETE kv/new/?recurse"], count: 1 }),
   known("delete-tree", "Delete a tree of 10,000 keys", "DELETE kv/new/?recurse", { before: (scale) => keysBelow("new/", scale), count: 1 }),
@@ -97,13 +97,23 @@ export const STAGES: readonly Stage[] = [
     rows: [known("entry-watchers", "Write `service-defaults` beside 200 watchers of other services' intentions", WRITES.defaults)],
   },
   {
+    setUp: () => ["GET health/service/web?cached"],
+    rows: [known("unread-cache", "Update a check after one `?cached` read of 1,000 instances", WRITES.webCheck)],
+  },
+  {
+    isEmpty: true,
+    rows: [
+      known("first-intentions", "Write the first 100 intentions to one destination", intentionTo("hub")[0], { after: ["DELETE config/service-intentions/hub"], count: 100 }),
+      known("first-resolvers", "Write the first 100 resolvers", LIVES.resolver[0], { after: [LIVES.resolver[1]], count: 100 }),
+    ],
+  },
+  {
+    isEmpty: true,
     setUp: (scale) => [
-      "GET health/service/web?cached",
       entry("service-intentions", "hub", { Sources: range(90 * scale).map((i) => ({ Name: serviceOf(i), Action: "allow" })) }),
       ...range(90 * scale).map((i) => entry("service-resolver", `resolved-${i}`, { ConnectTimeout: `${1 + (i % 9)}s` })),
     ],
     rows: [
-      known("unread-cache", "Update a check after one `?cached` read of 1,000 instances", WRITES.webCheck),
       known("many-intentions", "Write an intention to a destination that has 900", intentionTo("hub")[0], { after: [intentionTo("hub")[1]], count: 10 }),
       known("many-resolvers", "Write a resolver beside 900 others", LIVES.resolver[0], { after: [LIVES.resolver[1]], count: 100 }),
     ],

@@ -18,10 +18,10 @@ type Survey = Context<typeof SETTINGS>;
 /** Starts a server of each product, with the data and the watchers of one size. */
 function startServers(
   { products, directory }: Survey,
-  { watched = [], setUp }: Stage,
+  { watched = [], isEmpty, setUp }: Stage,
   scale: number,
 ) {
-  const records = recordsOf(scale, watched.length > 0 ? PICKED_COUNT : 0);
+  const records = isEmpty ? [] : recordsOf(scale, watched.length > 0 ? PICKED_COUNT : 0);
   const start = async (product: Product) => {
     const server = new Server(product, directory);
     await server.start(scale, [...records, ["", setUp?.(scale) ?? []]]);

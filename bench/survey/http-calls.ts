@@ -67,7 +67,7 @@ export const HTTP_WRITES: readonly Call[] = [
     call(["PUT connect/intentions/restore", { Kind: "service-intentions", Name: "$mark", Sources: [{ Name: "web", Action: "deny" }] }], { after: ["DELETE config/service-intentions/$mark"] }),
     call(["PUT acl/restore", { Policy: { ID: "$id", Name: "$mark", Rules: rulesOf("$mark") } }], { before: LIVES.policy, after: [LIVES.policy[1]] }),
     call("PUT acl/record/$token?for=1s"),
-    call("PUT history/purge?key=new/$mark", { before: LIVES.key }),
+    call("PUT history/purge?key=new/$mark", { before: LIVES.key, count: 2 }),
   ),
 ];
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { growthPercentOf } from "./heap-growth.ts";
+import { calmSecondsAfter, growthPercentOf } from "./heap-growth.ts";
 
 const MB = 2 ** 20;
 
@@ -87,21 +87,24 @@ test.each([
   },
 );
 
-test.each([
-  // seconds without a full collection, heap in MB, CPU time in ms, growth in percent
-  [59, 80, 0, 50],
-  [60, 80, 0, 10],
-  [60, 40, 0, 10],
-  // The collection itself makes an interval busy.
-  [60, 80, 499, 10],
-  [60, 80, 500, 100],
+type Interval = readonly [cpuMs: number, wasCollected: boolean];
+const repeat = (count: number, ...intervals: Interval[]): Interval[] =>
+  Array.from({ length: count }, () => intervals).flat();
+const calm = (seconds: number) => repeat(seconds, [20, false]);
+
+test.each<[string, Interval[], usedMb: number, percent: number]>([
+  ["59 calm seconds", calm(59), 80, 50],
+  ["a calm minute", calm(60), 80, 10],
+  ["a calm minute", calm(60), 40, 10],
   // Collections of a large heap are long pauses.
-  [60, 200, 0, 100],
-])(
-  "after %i s without a collection, a heap of %i MB with %i ms of CPU time grows by %i percent",
-  (uncollectedSeconds, usedMb, cpuMs, percent) => {
-    const sizes = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: 4096 * MB };
-    const state = { ...sizes, cpuMs, hasSmallQuota: false, uncollectedSeconds };
-    expect(growthPercentOf(state)).toBe(percent);
-  },
-);
+  ["a calm minute", calm(60), 200, 100],
+  ["a collection that came early", [...calm(200), [90, true], ...calm(20), [90, true]], 80, 10],
+  ["a short burst", [...calm(600), ...repeat(3, [900, true])], 80, 10],
+  ["seven seconds of full load", [...calm(600), ...repeat(7, [500, false])], 80, 100],
+  ["frequent collections", [...calm(600), ...repeat(10, ...calm(10), [90, true])], 80, 50],
+])("after %s, the heap grows as its load requires", (_, intervals, usedMb, percent) => {
+  const calmSeconds = intervals.reduce((saved, one) => calmSecondsAfter(saved, ...one), 0);
+  const [cpuMs = 0] = intervals.at(-1) ?? [];
+  const sizes = { usedBytes: usedMb * MB, bufferBytes: MB, limitBytes: 4096 * MB };
+  expect(growthPercentOf({ ...sizes, cpuMs, hasSmallQuota: false, calmSeconds })).toBe(percent);
+});

@@ -49,11 +49,13 @@ const GROWTH_END_RATIO = 0.7;
  */
 const GROWTH_MIN_PERCENT = 10;
 /**
- * A heap that has had no full collection for this long fills slowly, and gets only the least
+ * A process saves up the seconds in which it is calm, and pays for each full collection and each
+ * second of full load. While it has saved enough, its heap fills slowly, and gets only the least
  * growth. Under light churn, an agent would otherwise gather up to 35 MB of garbage over eight
- * minutes.
+ * minutes. The savings outlast a short burst, such as an election: V8 sets its limit at a
+ * collection, so one that came early would raise the memory by 20 MB for many minutes.
  */
-const SLOW_HEAP_SECONDS = 60;
+const CALM_SECONDS = { enough: 60, max: 240, price: 30 };
 /**
  * The growth under a small CPU quota, however light the load is. A full collection needs the quota
  * of a whole second, and V8 would start one after each 4 to 14 MB. In 25 minutes, three servers had
@@ -79,8 +81,14 @@ export interface HeapState {
   readonly hasSmallQuota: boolean;
   /** Whether the process is a client agent that has never been under a lasting load. */
   readonly isLightClient?: boolean;
-  /** The time since the last full collection; absent means 0. */
-  readonly uncollectedSeconds?: number;
+  /** The result of `calmSecondsAfter`; absent means 0. */
+  readonly calmSeconds?: number;
+}
+
+/** Returns the saved calm seconds after one more interval. */
+export function calmSecondsAfter(saved: number, cpuMs: number, wasCollected: boolean): number {
+  const change = wasCollected || cpuMs >= FULL_LOAD_MS ? -CALM_SECONDS.price : 1;
+  return Math.max(0, Math.min(saved + change, CALM_SECONDS.max));
 }
 
 /** Returns the growth until the next full collection; 0 leaves it to V8. */
@@ -99,8 +107,7 @@ export function growthPercentOf(state: HeapState): number {
     return 100 * Math.min(factor, factorMax, SMALL_QUOTA_FACTOR_MAX);
   }
 
-  const { uncollectedSeconds = 0 } = state;
-  if (uncollectedSeconds >= SLOW_HEAP_SECONDS && cpuMs < FULL_LOAD_MS) return GROWTH_MIN_PERCENT;
+  if ((state.calmSeconds ?? 0) >= CALM_SECONDS.enough) return GROWTH_MIN_PERCENT;
 
   if (cpuMs <= BUSY_MS && usedBytes <= SMALL_HEAP_BYTES) {
     return state.isLightClient === true

@@ -50,6 +50,7 @@ import {
 import { DEFAULT_QUERY } from "./methods/query.ts";
 import type { Delegate } from "./methods/table.ts";
 import { digestOfLinks } from "./links-digest.ts";
+import { isTokenCheckDue, isTokenDeleted } from "./unused-tokens.ts";
 
 /**
  * The estimated memory of a cached token without its rules, and of a request that waits for a
@@ -61,8 +62,6 @@ const TOKEN_BYTES = 8192;
  * are cached too.
  */
 const CACHED_SECRET_MAX = 1024;
-/** The largest number of sweeps between two questions about an unused token: about a day. */
-const CHECK_SWEEPS_MAX = 720;
 
 export interface AclClientOptions {
   readonly clock: Clock;
@@ -134,12 +133,6 @@ interface CachedToken {
   idleSweeps: number;
   /** Whether the servers are still to be asked if the token exists. */
   needsCheck?: boolean;
-}
-
-/** Whether to ask about a token: in the 2nd, 4th, 8th sweep and so on after its last use. */
-function isCheckDue({ idleSweeps }: CachedToken): boolean {
-  if (idleSweeps >= CHECK_SWEEPS_MAX) return idleSweeps % CHECK_SWEEPS_MAX === 0;
-  return idleSweeps > 1 && Number.isInteger(Math.log2(idleSweeps));
 }
 
 export class AclClient implements PermissionSource {
@@ -257,18 +250,19 @@ export class AclClient implements PermissionSource {
   async #sweep(): Promise<void> {
     for (const cached of this.#cached.values()) {
       cached.idleSweeps += 1;
-      if (!isCheckDue(cached)) continue;
+      if (!isTokenCheckDue(cached.idleSweeps)) continue;
       if (cached.found === undefined) this.#cached.delete(cached.secret);
       else cached.needsCheck = true;
     }
 
     if (this.#isChecking) return;
     this.#isChecking = true;
+    const { delegate, config, source = config().datacenter } = this.#options;
     try {
       for (const cached of this.#cached.values()) {
         const isCurrent = (): boolean => this.#cached.peek(cached.secret) === cached;
         if (!cached.needsCheck || !isCurrent()) continue;
-        const isDeleted = await this.#isDeleted(cached.secret);
+        const isDeleted = await isTokenDeleted(delegate, source, cached.secret);
         cached.needsCheck = false;
         if (isDeleted && isCurrent()) this.#cached.delete(cached.secret);
       }
@@ -277,19 +271,6 @@ export class AclClient implements PermissionSource {
       this.#options.logger.debug("Failed to check unused tokens", { error: messageOf(error) });
     } finally {
       this.#isChecking = false;
-    }
-  }
-
-  /** Asks the leader. `IsRefresh` keeps the question from counting as a use of the token. */
-  async #isDeleted(id: string): Promise<boolean> {
-    const { delegate, config, source = config().datacenter } = this.#options;
-    const query = { ...DEFAULT_QUERY, Datacenter: source, Token: id, IsRefresh: true };
-    try {
-      const args = { ...query, TokenID: id, TokenIDType: "secret" } as const;
-      return (await delegate.call("ACL.TokenRead", args)).value.Token === null;
-    } catch (error) {
-      if (isForbidden(error)) return true;
-      throw error;
     }
   }
 

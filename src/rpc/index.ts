@@ -125,3 +125,4 @@ export { requestRestore, requestSnapshot, serveSnapshot } from "./connections/sn
 export type { SavedSnapshot, SnapshotOptions, Snapshots } from "./connections/snapshot-stream.ts";
 export type { FeedArgs, PushStream, ReplicaHooks } from "./methods/server-hooks.ts";
 export type { Rate } from "./methods/traits.ts";
+export { isTokenCheckDue, isTokenDeleted } from "./unused-tokens.ts";

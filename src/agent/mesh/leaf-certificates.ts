@@ -17,7 +17,13 @@ import type { BlockingOptions } from "../../http/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import type { IssuedCertificate } from "../../model/index.ts";
 import { Deadline, hashableKeyOf, onThreads, type Platform } from "../../platform/index.ts";
-import { isOutage, type Delegate, type Methods } from "../../rpc/index.ts";
+import {
+  isOutage,
+  isTokenCheckDue,
+  isTokenDeleted,
+  type Delegate,
+  type Methods,
+} from "../../rpc/index.ts";
 import type { CaRootsCache } from "./ca-roots.ts";
 
 /**
@@ -76,6 +82,9 @@ interface Leaf {
   requestedAt: number;
 }
 interface Entry {
+  readonly token: string;
+  /** The number of sweeps since the last request. */
+  idleSweeps: number;
   leaf: Leaf | undefined;
   issuing: Promise<Leaf> | undefined;
   /** Called when the time of the renewal changes. */
@@ -114,6 +123,7 @@ export class LeafCertificates implements Disposable {
     const entry = this.#entryOf(request);
     const endMs = clock.now() + request.waitMs;
     for (;;) {
+      entry.idleSweeps = 0;
       const known = entry.leaf;
       const leaf = this.#isCurrent(known) ? known : await this.#renew(entry, request);
       const leftMs = endMs - clock.now();
@@ -132,6 +142,21 @@ export class LeafCertificates implements Disposable {
     }
   }
 
+  /** Forgets the unused certificates of deleted tokens. It needs ACLs, and never rejects. */
+  async sweep(): Promise<void> {
+    const { delegate, datacenter } = this.#options;
+    for (const entry of this.#entries.values()) entry.idleSweeps += 1;
+    const due = [...this.#entries].filter(([, { idleSweeps }]) => isTokenCheckDue(idleSweeps));
+    try {
+      for (const [key, { token }] of due) {
+        const isDeleted = token !== "" && (await isTokenDeleted(delegate, datacenter, token));
+        if (isDeleted && this.#entries.get(key)?.idleSweeps !== 0) this.#entries.delete(key);
+      }
+    } catch {
+      // An outage proves nothing. A later sweep asks again.
+    }
+  }
+
   [Symbol.dispose](): void {
     this.#subscription[Symbol.dispose]();
   }
@@ -145,7 +170,13 @@ export class LeafCertificates implements Disposable {
     if (known !== undefined) return known;
     if (this.#entries.size >= this.#sweepAtSize) this.#removeExpired();
     if (this.#entries.size >= LIMITS.pending_certificates.value) this.#removeUnused();
-    const entry: Entry = { leaf: undefined, issuing: undefined, waiters: new Set() };
+    const entry: Entry = {
+      token,
+      idleSweeps: 0,
+      leaf: undefined,
+      issuing: undefined,
+      waiters: new Set(),
+    };
     this.#entries.set(key, entry);
     return entry;
   }

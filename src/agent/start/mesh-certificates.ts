@@ -15,14 +15,15 @@ export interface MeshCertificates {
  * its first use.
  */
 export function createMeshCertificates(
-  { scope, platform, config, tls, autoTls }: Base,
+  { scope, platform, config, memory, tls, autoTls }: Base,
   { delegate, tokenlessDelegate }: Calls,
 ): MeshCertificates {
-  const { datacenter, connect, autoConfig } = config();
+  const { datacenter, acl, connect, autoConfig } = config();
   const roots = scope.use(new CaRootsCache({ clock: platform.clock, delegate }));
   const leaves = scope.use(
     new LeafCertificates({ platform, delegate: tokenlessDelegate, datacenter, roots }),
   );
+  if (acl.enabled) memory.sweeps.add(() => void leaves.sweep());
 
   // The roots also sign the certificates that servers issue to client agents. So such a client
   // agent renews its certificate for a new root, and such a server trusts the roots.

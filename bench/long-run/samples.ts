@@ -8,6 +8,8 @@ export interface Header {
   readonly plannedMinutes: number;
   /** How many times faster than real time the minutes pass. Only 1 gives a verdict. */
   readonly speed: number;
+  /** The minutes of the heap snapshots. Only a run without any gives a verdict. */
+  readonly snapshotMinutes?: readonly number[];
   readonly cores: number;
   /** The first line that each program prints for `version`. */
   readonly versions: Partial<Record<ProductName, string>>;

@@ -1,7 +1,7 @@
 /** Generates the results of the long run, as a part of docs/internals/memory.md. */
 import { median } from "../harness/statistics.ts";
 import type { Counts, LongRun, Sample } from "../long-run/samples.ts";
-import { GROWTH_MAX, judge, RATIO_MAX, samplesOf } from "../long-run/verdict.ts";
+import { GROWTH_MAX, judge, RATIO_MAX, ROUND_MINUTES, samplesOf } from "../long-run/verdict.ts";
 import type { AgentVerdict } from "../long-run/verdict.ts";
 
 const START = "<!-- bench/long-run/publish.ts generates the text from here. -->";
@@ -89,9 +89,17 @@ export function longRunText(run: LongRun) {
     `${programs} ran for ${format(minutes)} minutes on a shared machine with ${run.cores} cores and a median load average of ${load}.` +
       (isComplete ? "" : " **This is not a complete run of two hours, so it has no verdict.**"),
     table(["Goal", "Met"], goals),
-    "Memory is private memory, as the median of ten minutes. The ratio is the highest of the last hour.",
+    `The table shows the mean private memory in the first and the last ${ROUND_MINUTES} minutes of the last hour. The growth between them is scaled up to a full hour. The ratio to Consul is the highest of that hour, from medians of ten minutes.`,
     table(
-      ["Agent", "Uptime", "An hour before the end", "At the end", "Growth", "Consul", "Ratio"],
+      [
+        "Agent",
+        "Uptime",
+        "Start of the hour",
+        "End of the hour",
+        "Growth per hour",
+        "Consul",
+        "Ratio",
+      ],
       agents.map(agentRow),
     ),
     countsTable(run),

@@ -19,7 +19,14 @@ const MODULES = {
   "gossip/wire": ["encoding/msgpack", "errors"],
   gossip: ["gossip/wire", "encoding/go", "encoding/msgpack", ...BASE],
   "gossip/serf/wire": ["gossip/wire", "encoding/msgpack", "errors"],
-  "gossip/serf": ["gossip", "gossip/wire", "gossip/serf/wire", "encoding/go", "encoding/msgpack", ...BASE],
+  "gossip/serf": [
+    "gossip",
+    "gossip/wire",
+    "gossip/serf/wire",
+    "encoding/go",
+    "encoding/msgpack",
+    ...BASE,
+  ],
   "raft/wal": BASE,
   "raft/wire": ["encoding/msgpack", "errors"],
   raft: ["raft/wal", "raft/wire", "encoding/msgpack", ...BASE],
@@ -45,7 +52,7 @@ const MODULES = {
   ],
   tls: ["encoding/der", "rpc", "config", "model", "encoding/go", ...BASE],
   "mesh/csr": ["encoding/der", "model", "encoding/go", "errors"],
-  "mesh/ca": ["mesh/csr", "model", "encoding/go", ...BASE],
+  "mesh/ca": ["mesh/csr", "encoding/der", "model", "encoding/go", ...BASE],
   "mesh/discovery-chain": ["model", "encoding/go", "errors"],
   "mesh/config-entries": [
     "mesh/discovery-chain",
@@ -171,7 +178,15 @@ const MODULES = {
     "encoding/go",
     ...BASE,
   ],
-  "server/verify": ["server/snapshot", "server/state", "raft", "rpc", "model", "encoding/go", ...BASE],
+  "server/verify": [
+    "server/snapshot",
+    "server/state",
+    "raft",
+    "rpc",
+    "model",
+    "encoding/go",
+    ...BASE,
+  ],
   "server/dataplane": [
     "mesh/xds",
     "grpc",
@@ -336,7 +351,8 @@ const MODULES = {
 
 // All modules above `limits` may read its table, and those that know the records may parse JSON.
 for (const [name, imports] of Object.entries(MODULES)) {
-  const isBelow = [...BASE, "collections", "status", "limits"].includes(name) || name.startsWith("encoding/");
+  const isBelow =
+    [...BASE, "collections", "status", "limits"].includes(name) || name.startsWith("encoding/");
   if (!isBelow) MODULES[name] = [...imports, "limits"];
   if (name === "model" || imports.includes("model")) MODULES[name].push("encoding/json");
 }
@@ -388,7 +404,13 @@ module.exports = {
       severity: "error",
       from: {
         path: "^src/",
-        pathNot: ["^src/(main|index)\\.ts$", "^src/embed/testing/", PRIVATE_COPY, "^src/platform/", TESTS],
+        pathNot: [
+          "^src/(main|index)\\.ts$",
+          "^src/embed/testing/",
+          PRIVATE_COPY,
+          "^src/platform/",
+          TESTS,
+        ],
       },
       to: { path: "^src/platform/(node|sim)/" },
     },
@@ -398,7 +420,11 @@ module.exports = {
       comment:
         "A client agent does not load the code of a server: import() it where a server starts",
       from: { path: "^src/(agent/(?!external/)|cli/agent/)", pathNot: TESTS },
-      to: { path: "^src/(server|agent/external)/", dynamic: false, dependencyTypesNot: ["type-only"] },
+      to: {
+        path: "^src/(server|agent/external)/",
+        dynamic: false,
+        dependencyTypesNot: ["type-only"],
+      },
     },
     {
       name: "only-migrate-check-loads-the-differences",
@@ -410,7 +436,8 @@ module.exports = {
     {
       name: "the-raft-core-has-no-io",
       severity: "error",
-      comment: "The consensus core is a state machine, which knows nothing of the code that drives it",
+      comment:
+        "The consensus core is a state machine, which knows nothing of the code that drives it",
       from: { path: "^src/raft/core/", pathNot: TESTS },
       to: { path: "^src/raft/(?!(core|wal|wire)/)" },
     },
@@ -444,14 +471,20 @@ module.exports = {
       comment:
         "The web UI uses only the public HTTP API, and the rules that interpret its responses",
       from: { path: "^ui/src/" },
-      to: { path: "^(src|client/src)/", pathNot: "^src/(errors|status|encoding/syntax)/index\\.ts$" },
+      to: {
+        path: "^(src|client/src)/",
+        pathNot: "^src/(errors|status|encoding/syntax)/index\\.ts$",
+      },
     },
     {
       name: "commands-call-the-api-through-src-api",
       severity: "error",
       comment:
         "The commands, run and forward use src/api, which takes only types from @rollcall/client. Embedding hands that client to apps",
-      from: { path: "^src/", pathNot: ["^src/(demo|embed)/", "^src/index\\.ts$", "\\.(test|sim)\\.ts$"] },
+      from: {
+        path: "^src/",
+        pathNot: ["^src/(demo|embed)/", "^src/index\\.ts$", "\\.(test|sim)\\.ts$"],
+      },
       to: { path: "^client/|@rollcall/client", dependencyTypesNot: ["type-only"] },
     },
     {

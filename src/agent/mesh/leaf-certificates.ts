@@ -8,15 +8,14 @@
  * comes from a server with a wrong clock, and is replaced as soon as a server issues one that
  * begins earlier.
  */
-import { generateKeyPair } from "node:crypto";
-import { promisify } from "node:util";
+import { generateKeyPairSync } from "node:crypto";
 import { createCertificateRequest, spiffeUri } from "../../mesh/csr/index.ts";
 import { refused, RollcallError } from "../../errors/index.ts";
 import { wallMsOf } from "../../encoding/go/index.ts";
 import type { BlockingOptions } from "../../http/index.ts";
 import { LimitError, LIMITS } from "../../limits/index.ts";
 import type { IssuedCertificate } from "../../model/index.ts";
-import { Deadline, hashableKeyOf, onThreads, type Platform } from "../../platform/index.ts";
+import { Deadline, hashableKeyOf, type Platform } from "../../platform/index.ts";
 import {
   isOutage,
   isTokenCheckDue,
@@ -260,10 +259,7 @@ export class LeafCertificates implements Disposable {
     if (rootId === "") throw refused("internal error: CA root is nil");
     const kind = isMeshGateway === true ? "mesh-gateway" : "service";
     const id = { kind, trustDomain, datacenter, service } as const;
-    const { privateKey } = await onThreads(
-      platform.clock,
-      promisify(generateKeyPair)("ec", { namedCurve: "P-256" }),
-    );
+    const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const CSR = createCertificateRequest({ uris: [spiffeUri(id)], dnsNames }, privateKey);
     const args = { Datacenter: datacenter, Token: token, CSR };
     const issued = await this.#sign(args);

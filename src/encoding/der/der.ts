@@ -1,6 +1,6 @@
 /**
- * DER (X.690 §10), as far as certificate requests and private keys need it: encodes values, and
- * reads them with checked lengths.
+ * DER (X.690 §10), as far as certificates, their requests and private keys need it: encodes values,
+ * and reads them with checked lengths.
  *
  *     +-----+--------+---------+
  *     | tag | length | content |   length: 1 byte below 128, else 0x80 + the number of bytes that follow
@@ -9,12 +9,15 @@
 import { RollcallError } from "../../errors/index.ts";
 
 export const TAG = {
+  boolean: 0x01,
   integer: 0x02,
   bitString: 0x03,
   octetString: 0x04,
   objectId: 0x06,
   utf8String: 0x0c,
   printableString: 0x13,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
   sequence: 0x30,
   set: 0x31,
   /** The context-specific tag [0], which has other values as its content. */
@@ -29,12 +32,22 @@ export interface DerValue {
 }
 
 export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  const content = Buffer.concat(parts);
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
   const digits: number[] = [];
-  for (let rest = content.length; rest > 0; rest >>>= 8) digits.unshift(rest & 0xff);
-  const head =
-    content.length < 0x80 ? [tag, content.length] : [tag, 0x80 + digits.length, ...digits];
-  return Buffer.concat([Uint8Array.from(head), content]);
+  for (let rest = length; rest > 0; rest >>>= 8) digits.unshift(rest & 0xff);
+  const head = length < 0x80 ? [tag, length] : [tag, 0x80 + digits.length, ...digits];
+  return Buffer.concat([Buffer.from(head), ...parts]);
+}
+
+/** Encodes an object identifier, such as "2.5.4.3" (X.690 §8.19). */
+export function objectId(text: string): Uint8Array {
+  const [first = 0, second = 0, ...others] = text.split(".").map(Number);
+  const bytes = [40 * first + second, ...others].flatMap((arc) => {
+    const digits = [arc & 0x7f];
+    for (let rest = arc >>> 7; rest > 0; rest >>>= 7) digits.unshift(0x80 | (rest & 0x7f));
+    return digits;
+  });
+  return der(TAG.objectId, Buffer.from(bytes));
 }
 
 /**

@@ -1,1 +1,1 @@
-export { bytesOf, contentOf, der, readDer, TAG, type DerValue } from "./der.ts";
+export { bytesOf, contentOf, der, objectId, readDer, TAG, type DerValue } from "./der.ts";

@@ -1,23 +1,15 @@
 /**
  * X.509 certificates (RFC 5280): encodes, signs and reads them.
  *
+ * A library reads them. It would need milliseconds to write one, and a mesh that restarts asks for
+ * thousands at once, so new certificates are put together from DER values here.
+ *
  * Keys and signatures are from OpenSSL, which takes its random numbers from the operating system:
  * two runs of a simulation issue different certificates.
  */
-import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import { AsnConvert, type OctetString } from "@peculiar/asn1-schema";
 import {
-  AlgorithmIdentifier,
-  AttributeTypeAndValue,
-  AttributeValue,
-  AuthorityKeyIdentifier,
-  BasicConstraints,
   Certificate,
-  ExtendedKeyUsage,
-  Extension,
-  Extensions,
-  GeneralName,
-  GeneralSubtree,
-  GeneralSubtrees,
   id_ce_authorityKeyIdentifier,
   id_ce_basicConstraints,
   id_ce_extKeyUsage,
@@ -27,23 +19,18 @@ import {
   id_ce_subjectKeyIdentifier,
   id_kp_clientAuth,
   id_kp_serverAuth,
-  KeyIdentifier,
-  KeyUsage,
   KeyUsageFlags,
-  Name,
   NameConstraints,
-  RelativeDistinguishedName,
-  SubjectAlternativeName,
   SubjectKeyIdentifier,
-  SubjectPublicKeyInfo,
-  TBSCertificate,
-  Time,
-  Validity,
-  Version,
+  type TBSCertificate,
 } from "@peculiar/asn1-x509";
 import { createHash, sign, type KeyObject, type X509Certificate } from "node:crypto";
+import { getOrCreate } from "../../collections/index.ts";
+import { der, objectId, TAG } from "../../encoding/der/index.ts";
+import { formatTime, timeAt } from "../../encoding/go/index.ts";
 import { invalidConfig } from "../../errors/index.ts";
-import { toPem } from "../csr/index.ts";
+import { oncePer } from "../../model/index.ts";
+import { encodeNames, toPem } from "../csr/index.ts";
 
 /** Attributes of a subject by their object identifier (X.520), in order. */
 export type Subject = readonly (readonly [attribute: string, value: string])[];
@@ -93,20 +80,13 @@ export interface Issuer {
  */
 export function issueCertificate(content: CertificateContent, issuer: Issuer): string {
   const subject = encodeName(content.subject);
-  const subjectKeyId = keyIdOf(content.publicKey);
-  const parent = issuer.certificate && parse(issuer.certificate);
-  const authorityKeyId = parent === undefined ? subjectKeyId : subjectKeyIdIn(parent);
-  const tbsCertificate = new TBSCertificate({
-    version: Version.v3,
-    serialNumber: toInteger(content.serialNumber),
-    signature: new AlgorithmIdentifier(algorithmOf(issuer.privateKey)),
-    issuer: parent?.subject ?? subject,
-    validity: validityOf(content),
-    subject,
-    subjectPublicKeyInfo: AsnConvert.parse(spkiOf(content.publicKey), SubjectPublicKeyInfo),
-    extensions: new Extensions(encodeExtensions(content, subjectKeyId, authorityKeyId)),
-  });
-  return signCertificate(tbsCertificate, issuer.privateKey);
+  const publicKey = content.publicKey.export({ type: "spki", format: "der" });
+  // The ID of a key is its SHA-256, as in Consul.
+  const keyId = createHash("sha256").update(publicKey).digest();
+  const parent = issuer.certificate ? identityOf(issuer.certificate) : { subject, keyId };
+  const extensions = encodeExtensions(content, keyId, parent.keyId);
+  const parts = { issuer: parent.subject, subject, publicKey, extensions };
+  return signCertificate(content, parts, issuer.privateKey);
 }
 
 /**
@@ -118,44 +98,66 @@ export function issueCertificate(content: CertificateContent, issuer: Issuer): s
 export function crossSign(
   authority: X509Certificate,
   issuer: Issuer & { readonly certificate: X509Certificate },
-  content: Pick<CertificateContent, "serialNumber" | "notBeforeMs" | "notAfterMs">,
+  content: SerialAndValidity,
 ): string {
-  const tbsCertificate = parse(authority);
-  const parent = parse(issuer.certificate);
-  tbsCertificate.serialNumber = toInteger(content.serialNumber);
-  tbsCertificate.signature = new AlgorithmIdentifier(algorithmOf(issuer.privateKey));
-  tbsCertificate.issuer = parent.subject;
-  tbsCertificate.validity = validityOf(content);
-  const keyIdentifier = subjectKeyIdIn(parent);
-  const others = tbsCertificate.extensions?.filter(
-    ({ extnID }) => extnID !== id_ce_authorityKeyIdentifier,
+  const { subject, subjectPublicKeyInfo, extensions = [] } = parse(authority);
+  const parent = identityOf(issuer.certificate);
+  const others = [...extensions].filter(({ extnID }) => extnID !== id_ce_authorityKeyIdentifier);
+  const parts = {
+    issuer: parent.subject,
+    subject: serialize(subject),
+    publicKey: serialize(subjectPublicKeyInfo),
+    extensions: [...others.map(serialize), ...encodeAuthorityKeyId(parent.keyId)],
+  };
+  return signCertificate(content, parts, issuer.privateKey);
+}
+
+type SerialAndValidity = Pick<CertificateContent, "serialNumber" | "notBeforeMs" | "notAfterMs">;
+interface EncodedParts {
+  readonly issuer: Uint8Array;
+  readonly subject: Uint8Array;
+  readonly publicKey: Uint8Array;
+  readonly extensions: readonly Uint8Array[];
+}
+
+const sequence = (...parts: readonly Uint8Array[]): Uint8Array => der(TAG.sequence, ...parts);
+/** Encodes a field with the context-specific tag [n], which has other values as its content. */
+const field = (n: number, ...parts: readonly Uint8Array[]): Uint8Array => der(0xa0 + n, ...parts);
+const VERSION_3 = field(0, der(TAG.integer, Uint8Array.of(2)));
+const TRUE = der(TAG.boolean, Uint8Array.of(0xff));
+
+/** Encodes and signs a `TBSCertificate` (RFC 5280 §4.1). */
+function signCertificate(
+  { serialNumber, notBeforeMs, notAfterMs }: SerialAndValidity,
+  { issuer, subject, publicKey, extensions }: EncodedParts,
+  privateKey: KeyObject,
+): string {
+  const algorithm = algorithmOf(privateKey);
+  const signed = sequence(
+    VERSION_3,
+    encodeInteger(serialNumber),
+    algorithm,
+    issuer,
+    sequence(encodeTime(notBeforeMs), encodeTime(notAfterMs)),
+    subject,
+    publicKey,
+    field(3, sequence(...extensions)),
   );
-  tbsCertificate.extensions = new Extensions([
-    ...(others ?? []),
-    ...(keyIdentifier === undefined ? [] : [encodeAuthorityKeyId(keyIdentifier)]),
-  ]);
-  return signCertificate(tbsCertificate, issuer.privateKey);
-}
-
-function signCertificate(tbsCertificate: TBSCertificate, privateKey: KeyObject): string {
-  const signed = Buffer.from(AsnConvert.serialize(tbsCertificate));
   const digest = privateKey.asymmetricKeyType === "ed25519" ? null : "sha256";
-  const certificate = new Certificate({
-    tbsCertificate,
-    signatureAlgorithm: tbsCertificate.signature,
-    signatureValue: toArrayBuffer(sign(digest, signed, privateKey)),
-  });
-  return toPem("CERTIFICATE", new Uint8Array(AsnConvert.serialize(certificate)));
+  const signature = der(TAG.bitString, Uint8Array.of(0), sign(digest, signed, privateKey));
+  return toPem("CERTIFICATE", sequence(signed, algorithm, signature));
 }
 
-const validityOf = ({
-  notBeforeMs,
-  notAfterMs,
-}: Pick<CertificateContent, "notBeforeMs" | "notAfterMs">): Validity =>
-  Object.assign(new Validity(), {
-    notBefore: new Time(notBeforeMs),
-    notAfter: new Time(notAfterMs),
-  });
+const YEAR_10000_MS = 253_402_300_800_000;
+
+/** Encodes a time in whole seconds. Until 2049, the year has two digits (RFC 5280 §4.1.2.5). */
+function encodeTime(wallMs: number): Uint8Array {
+  if (wallMs >= YEAR_10000_MS) throw invalidConfig("a certificate must end by the year 9999");
+  const text = formatTime({ ...timeAt(wallMs), nanoseconds: 0 }).replaceAll(/[-:T]/g, "");
+  return text >= "2050"
+    ? der(TAG.generalizedTime, Buffer.from(text))
+    : der(TAG.utcTime, Buffer.from(text.slice(2)));
+}
 
 /** Fields of an authority's record that follow from its certificate. */
 export interface AuthorityDetails {
@@ -165,15 +167,14 @@ export interface AuthorityDetails {
   readonly notAfterMs: number;
 }
 
-export function readAuthority(authority: X509Certificate): AuthorityDetails {
-  const certificate = parse(authority);
-  const { notBefore, notAfter } = certificate.validity;
+export const readAuthority = oncePer((authority: X509Certificate): AuthorityDetails => {
+  const { notBefore, notAfter } = parse(authority).validity;
   return {
-    keyId: hexOf(new Uint8Array(subjectKeyIdIn(certificate) ?? new ArrayBuffer(0))),
+    keyId: hexOf(identityOf(authority).keyId ?? new Uint8Array(0)),
     notBeforeMs: notBefore.getTime().getTime(),
     notAfterMs: notAfter.getTime().getTime(),
   };
-}
+});
 
 /** Formats bytes like Consul's IDs: "0a:ff". */
 export const hexOf = (bytes: Uint8Array): string =>
@@ -198,106 +199,102 @@ export function readAuthorityLimits(authority: X509Certificate): AuthorityLimits
 
 function encodeExtensions(
   content: CertificateContent,
-  subjectKeyId: ArrayBuffer,
-  authorityKeyId: ArrayBuffer | undefined,
-): Extension[] {
+  subjectKeyId: Uint8Array,
+  authorityKeyId: Uint8Array | undefined,
+): Uint8Array[] {
   const { extendedKeyUsage = [], permittedNames = {}, excludedNames = {}, pathLength } = content;
 
-  const usage = content.keyUsage.reduce((flags, name) => flags | KeyUsageFlags[name], 0);
-  const extensions = [critical(id_ce_keyUsage, new KeyUsage(usage))];
-  const add = (id: string, value: unknown): void => void extensions.push(extension(id, value));
+  const extensions = [critical(id_ce_keyUsage, encodeKeyUsage(content.keyUsage))];
   if (extendedKeyUsage.length > 0) {
-    const ids = extendedKeyUsage.map((name) => EXTENDED_KEY_USAGES[name]);
-    add(id_ce_extKeyUsage, new ExtendedKeyUsage(ids));
+    const ids = extendedKeyUsage.map((name) => idOf(EXTENDED_KEY_USAGES[name]));
+    extensions.push(extension(id_ce_extKeyUsage, sequence(...ids)));
   }
 
-  const constraints = new BasicConstraints({
-    cA: content.isAuthority,
-    ...(pathLength === undefined ? {} : { pathLenConstraint: pathLength }),
-  });
-  extensions.push(critical(id_ce_basicConstraints, constraints));
-  add(id_ce_subjectKeyIdentifier, new SubjectKeyIdentifier(subjectKeyId));
-  if (authorityKeyId !== undefined) extensions.push(encodeAuthorityKeyId(authorityKeyId));
+  const constraints = [
+    ...(content.isAuthority ? [TRUE] : []),
+    ...(pathLength === undefined ? [] : [encodeInteger(Uint8Array.of(pathLength))]),
+  ];
+  extensions.push(
+    critical(id_ce_basicConstraints, sequence(...constraints)),
+    extension(id_ce_subjectKeyIdentifier, der(TAG.octetString, subjectKeyId)),
+    ...encodeAuthorityKeyId(authorityKeyId),
+  );
 
   const names = encodeNames(content);
   if (names.length > 0) {
     // The names must be a critical extension if the subject is empty (RFC 5280 §4.2.1.6).
     const encode = content.subject.length === 0 ? critical : extension;
-    extensions.push(encode(id_ce_subjectAltName, new SubjectAlternativeName(names)));
+    extensions.push(encode(id_ce_subjectAltName, sequence(...names)));
   }
 
-  const [permitted, excluded] = [permittedNames, excludedNames].map((limit) => {
-    const subtrees = encodeNames(limit).map((base) => new GeneralSubtree({ base }));
-    return subtrees.length === 0 ? undefined : new GeneralSubtrees(subtrees);
+  const limits = [permittedNames, excludedNames].flatMap((limit, n) => {
+    const subtrees = encodeNames(limit).map((base) => sequence(base));
+    return subtrees.length === 0 ? [] : [field(n, ...subtrees)];
   });
-  if (permitted !== undefined || excluded !== undefined) {
-    const limits = new NameConstraints({
-      ...(permitted && { permittedSubtrees: permitted }),
-      ...(excluded && { excludedSubtrees: excluded }),
-    });
-    extensions.push(critical(id_ce_nameConstraints, limits));
-  }
+  if (limits.length > 0) extensions.push(critical(id_ce_nameConstraints, sequence(...limits)));
   return extensions;
 }
 
-const encodeNames = ({ dnsNames = [], ipAddresses = [], uris = [] }: Names): GeneralName[] => [
-  ...dnsNames.map((dNSName) => new GeneralName({ dNSName })),
-  ...ipAddresses.map((iPAddress) => new GeneralName({ iPAddress })),
-  ...uris.map((uniformResourceIdentifier) => new GeneralName({ uniformResourceIdentifier })),
-];
-
-function encodeAuthorityKeyId(id: ArrayBuffer): Extension {
-  const keyIdentifier = new KeyIdentifier(id);
-  return extension(id_ce_authorityKeyIdentifier, new AuthorityKeyIdentifier({ keyIdentifier }));
+/** Encodes a string of bits that ends with the last usage (RFC 5280 §4.2.1.3). */
+function encodeKeyUsage(usages: readonly KeyUsageName[]): Uint8Array {
+  const positions = usages.map((name) => Math.log2(KeyUsageFlags[name]));
+  const count = Math.max(-1, ...positions) + 1;
+  const bits = positions.reduce((all, position) => all | (0x8000 >> position), 0);
+  const bytes = [bits >> 8, bits & 0xff].slice(0, Math.ceil(count / 8));
+  return der(TAG.bitString, Uint8Array.of(8 * bytes.length - count, ...bytes));
 }
 
-function extension(extnID: string, value: unknown): Extension {
-  return new Extension({ extnID, extnValue: new OctetString(AsnConvert.serialize(value)) });
-}
-function critical(extnID: string, value: unknown): Extension {
-  return Object.assign(extension(extnID, value), { critical: true });
-}
+/** The tag of the field `keyIdentifier` (RFC 5280 §4.2.1.1). */
+const KEY_ID_TAG = 0x80;
+const encodeAuthorityKeyId = (id: Uint8Array | undefined): Uint8Array[] =>
+  id === undefined ? [] : [extension(id_ce_authorityKeyIdentifier, sequence(der(KEY_ID_TAG, id)))];
+
+const objectIds = new Map<string, Uint8Array>();
+const idOf = (id: string): Uint8Array => getOrCreate(objectIds, id, () => objectId(id));
+
+const extension = (id: string, value: Uint8Array): Uint8Array =>
+  sequence(idOf(id), der(TAG.octetString, value));
+const critical = (id: string, value: Uint8Array): Uint8Array =>
+  sequence(idOf(id), TRUE, der(TAG.octetString, value));
 
 /** Matches a text that fits the ASN.1 type PrintableString. */
 const PRINTABLE = /^[A-Za-z0-9 '()+,\-./:=?]*$/;
 
-function encodeName(subject: Subject): Name {
+function encodeName(subject: Subject): Uint8Array {
   const attributes = subject.map(([type, text]) => {
-    const value = new AttributeValue(
-      PRINTABLE.test(text) ? { printableString: text } : { utf8String: text },
-    );
-    return new RelativeDistinguishedName([new AttributeTypeAndValue({ type, value })]);
+    const tag = PRINTABLE.test(text) ? TAG.printableString : TAG.utf8String;
+    return der(TAG.set, sequence(idOf(type), der(tag, Buffer.from(text))));
   });
-  return new Name(attributes);
+  return sequence(...attributes);
 }
 
-const parse = (certificate: X509Certificate): TBSCertificate =>
-  AsnConvert.parse(certificate.raw, Certificate).tbsCertificate;
+const parse = oncePer(
+  (certificate: X509Certificate): TBSCertificate =>
+    AsnConvert.parse(certificate.raw, Certificate).tbsCertificate,
+);
+const serialize = (value: unknown): Uint8Array => new Uint8Array(AsnConvert.serialize(value));
 
 const findExtension = (certificate: TBSCertificate, id: string): OctetString | undefined =>
   certificate.extensions?.find(({ extnID }) => extnID === id)?.extnValue;
 
-function subjectKeyIdIn(certificate: TBSCertificate): ArrayBuffer | undefined {
+/** Returns what the certificates that an authority signs say about it. */
+const identityOf = oncePer((authority: X509Certificate) => {
+  const certificate = parse(authority);
   const bytes = findExtension(certificate, id_ce_subjectKeyIdentifier);
-  return bytes && AsnConvert.parse(bytes, SubjectKeyIdentifier).buffer;
-}
-
-/** Returns the SHA-256 of the public key, as Consul does. */
-const keyIdOf = (publicKey: KeyObject): ArrayBuffer =>
-  toArrayBuffer(createHash("sha256").update(spkiOf(publicKey)).digest());
-
-const spkiOf = (publicKey: KeyObject): Buffer => publicKey.export({ type: "spki", format: "der" });
-
-type Algorithm = ConstructorParameters<typeof AlgorithmIdentifier>[0];
+  return {
+    subject: serialize(certificate.subject),
+    keyId: bytes && new Uint8Array(AsnConvert.parse(bytes, SubjectKeyIdentifier).buffer),
+  };
+});
 
 /** Signature algorithms by the type of the key (RFC 4055 §5, RFC 5758 §3.2, RFC 8410 §3). */
-const ALGORITHMS: Readonly<Record<string, Algorithm>> = {
-  rsa: { algorithm: "1.2.840.113549.1.1.11", parameters: Uint8Array.of(5, 0).buffer },
-  ec: { algorithm: "1.2.840.10045.4.3.2" },
-  ed25519: { algorithm: "1.3.101.112" },
+const ALGORITHMS: Readonly<Record<string, Uint8Array>> = {
+  rsa: sequence(objectId("1.2.840.113549.1.1.11"), Uint8Array.of(5, 0)),
+  ec: sequence(objectId("1.2.840.10045.4.3.2")),
+  ed25519: sequence(objectId("1.3.101.112")),
 };
 
-function algorithmOf({ asymmetricKeyType }: KeyObject): Algorithm {
+function algorithmOf({ asymmetricKeyType }: KeyObject): Uint8Array {
   const algorithm = ALGORITHMS[asymmetricKeyType ?? ""];
   if (algorithm !== undefined) return algorithm;
   const text = `cannot sign with a key of type ${asymmetricKeyType}; use an RSA, EC or Ed25519 key`;
@@ -305,10 +302,8 @@ function algorithmOf({ asymmetricKeyType }: KeyObject): Algorithm {
 }
 
 /** Encodes a positive number: without leading zeros, and with one if the first bit is set. */
-function toInteger(bytes: Uint8Array): ArrayBuffer {
+function encodeInteger(bytes: Uint8Array): Uint8Array {
   const start = bytes.findIndex((byte) => byte !== 0);
   const digits = start < 0 ? Uint8Array.of(0) : bytes.subarray(start);
-  return toArrayBuffer((digits[0] ?? 0) < 0x80 ? digits : Uint8Array.of(0, ...digits));
+  return der(TAG.integer, (digits[0] ?? 0) < 0x80 ? digits : Uint8Array.of(0, ...digits));
 }
-
-const toArrayBuffer = (bytes: Uint8Array): ArrayBuffer => Uint8Array.from(bytes).buffer;

@@ -81,12 +81,7 @@ export function createCertificateRequest(
   privateKey: KeyObject,
 ): string {
   const publicKey = createPublicKey(privateKey);
-  const names = der(
-    TAG.sequence,
-    ...dnsNames.map((name) => der(NAME_TAG.dns, ascii(name))),
-    ...ipAddresses.map((address) => der(NAME_TAG.ip, parseIp(address) ?? new Uint8Array(0))),
-    ...uris.map((uri) => der(NAME_TAG.uri, ascii(uri))),
-  );
+  const names = der(TAG.sequence, ...encodeNames({ dnsNames, ipAddresses, uris }));
   const extension = der(
     TAG.sequence,
     der(TAG.objectId, OID.alternativeName),
@@ -121,6 +116,28 @@ export function createCertificateRequest(
     der(TAG.bitString, Uint8Array.of(0), sign(hash, info, privateKey)),
   );
   return toPem("CERTIFICATE REQUEST", request);
+}
+
+/**
+ * Encodes each name as a `GeneralName`. An address with a prefix length, as name constraints have
+ * it, is followed by its mask.
+ */
+export const encodeNames = ({
+  dnsNames = [],
+  ipAddresses = [],
+  uris = [],
+}: Partial<AlternativeNames>): Uint8Array[] => [
+  ...dnsNames.map((name) => der(NAME_TAG.dns, ascii(name))),
+  ...ipAddresses.map((address) => der(NAME_TAG.ip, ...addressBytesOf(address))),
+  ...uris.map((uri) => der(NAME_TAG.uri, ascii(uri))),
+];
+
+function addressBytesOf(text: string): readonly Uint8Array[] {
+  const [address = "", prefixBits] = text.split("/");
+  const bytes = parseIp(address) ?? new Uint8Array(0);
+  if (prefixBits === undefined) return [bytes];
+  const bitsOf = (at: number): number => Math.min(8, Math.max(0, Number(prefixBits) - 8 * at));
+  return [bytes, Uint8Array.from(bytes, (_, at) => 0xff00 >> bitsOf(at))];
 }
 
 function signatureOf({ asymmetricKeyType }: KeyObject): (typeof SIGNATURES)[number] {

@@ -282,11 +282,12 @@ export function writeAny(into: MsgpackWriter, value: AnyValue): void {
     into.listHeader(value.length);
     for (const element of value) writeAny(into, element);
   } else {
-    const entries = Object.entries(value);
-    into.mapHeader(entries.length);
-    for (const [key, element] of entries) {
+    // `Object.entries` takes three times as long for a map without a prototype.
+    const keys = Object.keys(value);
+    into.mapHeader(keys.length);
+    for (const key of keys) {
       into.text(key);
-      writeAny(into, element);
+      writeAny(into, value[key] as AnyValue);
     }
   }
 }

@@ -1,17 +1,44 @@
 /** A change of one config entry, and the entries as they would be after it. */
-import type {
-  ConfigEntry,
-  ConfigEntryKind,
-  ConfigEntryOf,
-  DiscoveryChain,
+import {
+  foldCase,
+  type ConfigEntry,
+  type ConfigEntryKind,
+  type ConfigEntryOf,
+  type DiscoveryChain,
 } from "../../model/index.ts";
-import { compileDiscoveryChain, findLikeConsul, type FindEntry } from "../discovery-chain/index.ts";
+import {
+  compileDiscoveryChain,
+  findLikeConsul,
+  referencesOf,
+  type FindEntry,
+} from "../discovery-chain/index.ts";
 
 /** Read access to the stored config entries. */
 export interface ConfigEntries {
   readonly find: FindEntry;
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[];
 }
+
+/** Stored config entries, with an index of `namedServicesOf`. */
+export interface IndexedEntries extends ConfigEntries {
+  /** Returns the entries of a kind that name a service in any spelling, in no particular order. */
+  referrers<K extends ConfigEntryKind>(kind: K, service: string): readonly ConfigEntryOf<K>[];
+}
+
+/** Returns the services to which an ingress gateway or an entry of a chain sends requests. */
+export function namedServicesOf(entry: ConfigEntry): readonly string[] {
+  if (entry.Kind !== "ingress-gateway") return referencesOf(entry);
+  return ((entry as ConfigEntryOf<"ingress-gateway">).Listeners ?? [])
+    .flatMap(({ Services }) => Services ?? [])
+    .flatMap(({ Name }) => (Name === "*" ? [] : [Name]));
+}
+
+/** Returns each entry once, in the order of `list`. It decides which of two errors is reported. */
+export const sortedByName = <E extends ConfigEntry>(entries: readonly E[]): readonly E[] =>
+  [...new Set(entries)]
+    .map((entry) => ({ entry, key: foldCase(entry.Name) }))
+    .toSorted((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ entry }) => entry);
 
 /** An entry that is written, or removed if `next` is undefined. */
 export interface ConfigEntryChange {

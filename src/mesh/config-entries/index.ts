@@ -6,7 +6,12 @@ export {
   unsupportedFeatureOf,
   unsupportedPartOf,
 } from "./later-fields.ts";
-export { compileChain, type ConfigEntries, type ConfigEntryChange } from "./entry-change.ts";
+export {
+  compileChain,
+  namedServicesOf,
+  type ConfigEntries,
+  type ConfigEntryChange,
+} from "./entry-change.ts";
 export { requireValidEntryChange, requireValidForConsul } from "./validate-change.ts";
 export { hasNewestFields, normalizeConfigEntry, parseBootstrapEntries } from "./validate-entry.ts";
 export { REQUEST_HEADERS_MAX_KB } from "./validate-defaults.ts";

@@ -1,12 +1,17 @@
 /** A list of config entries that accepts and refuses changes as servers do. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
-import type { ConfigEntry, ConfigEntryKind, ConfigEntryOf } from "../../model/index.ts";
+import {
+  foldCase,
+  type ConfigEntry,
+  type ConfigEntryKind,
+  type ConfigEntryOf,
+} from "../../model/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
-import type { ConfigEntries, ConfigEntryChange } from "./entry-change.ts";
+import { namedServicesOf, type ConfigEntryChange, type IndexedEntries } from "./entry-change.ts";
 import { requireValidEntryChange } from "./validate-change.ts";
 import { normalizeConfigEntry } from "./validate-entry.ts";
 
-export class EntryList implements ConfigEntries {
+export class EntryList implements IndexedEntries {
   readonly #entries = new Map<string, ConfigEntry>();
 
   find = <K extends ConfigEntryKind>(kind: K, name: string): ConfigEntryOf<K> | undefined =>
@@ -14,6 +19,12 @@ export class EntryList implements ConfigEntries {
 
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
     return [...this.#entries.values()].filter(({ Kind }) => Kind === kind) as ConfigEntryOf<K>[];
+  }
+
+  referrers<K extends ConfigEntryKind>(kind: K, service: string): readonly ConfigEntryOf<K>[] {
+    return this.list(kind).filter((entry) =>
+      namedServicesOf(entry).some((name) => foldCase(name) === foldCase(service)),
+    );
   }
 
   /** Returns the status and body of Consul's response. */

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { ConfigEntry } from "../../model/index.ts";
 import { decodeConfigEntry } from "./decode-entry.ts";
-import type { ConfigEntries } from "./entry-change.ts";
+import { EntryList } from "./testkit.ts";
 import { requireValidEntryChange } from "./validate-change.ts";
 
 const entryOf = (fields: object): ConfigEntry => decodeConfigEntry(JSON.stringify(fields));
@@ -13,14 +13,10 @@ test("compiles each chain that leads to a changed splitter, with a pause after i
     Routes: [{ Destination: { Service: i < 20 ? "split" : "other" } }],
   }));
   const defaults = { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } };
-  const stored = [defaults, ...routers].map(entryOf);
-  const entries = {
-    find: (kind: string, name: string) =>
-      stored.find(({ Kind, Name }) => Kind === kind && Name === name),
-    list: (kind: string) => stored.filter(({ Kind }) => Kind === kind),
-  } as ConfigEntries;
+  const entries = new EntryList();
+  for (const entry of [defaults, ...routers]) entries.put(entry);
   const Splits = [{ Weight: 100, Service: "web" }];
   const next = entryOf({ Kind: "service-splitter", Name: "split", Splits });
   const change = { kind: "service-splitter", name: "split", next } as const;
-  expect([...requireValidEntryChange(entries, change)]).toHaveLength(3 * 21);
+  expect([...requireValidEntryChange(entries, change)]).toHaveLength(2 * 21);
 });

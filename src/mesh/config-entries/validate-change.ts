@@ -6,8 +6,10 @@ import { formatErrorList, refused } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
 import {
   foldCase,
+  oncePer,
   type ConfigEntry,
-  type DiscoveryChain,
+  type ConfigEntryKind,
+  type ConfigEntryOf,
   type IngressGateway,
   type ProxyDefaults,
   type ServiceIntentions,
@@ -20,12 +22,16 @@ import {
   referencesOf,
 } from "../discovery-chain/index.ts";
 import {
+  CHAIN_KINDS,
   chainEntries,
   compileChain,
   compileLikeConsul,
+  namedServicesOf,
+  sortedByName,
   withChange,
   type ConfigEntries,
   type ConfigEntryChange,
+  type IndexedEntries,
 } from "./entry-change.ts";
 import {
   exportTest,
@@ -47,10 +53,10 @@ const REFERENCES_PER_STEP = 10_000;
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function* requireValidEntryChange(
-  entries: ConfigEntries,
+  entries: IndexedEntries,
   change: ConfigEntryChange,
 ): Generator<void> {
-  yield* requireValidForConsul(entries, change);
+  const ofConsul = yield* requireValidForConsul(entries, change);
   const { kind, name } = change;
   if (kind !== "proxy-defaults" && !/^service-(defaults|router|splitter|resolver)$/.test(kind)) {
     return;
@@ -58,21 +64,38 @@ export function* requireValidEntryChange(
   const folded = foldCase(name);
   const changed = withChange(entries, change, (other) => foldCase(other) === folded);
   const isGlobal = kind === "proxy-defaults";
-  const affected = yield* affectedServices(changed, isGlobal, name);
+  const services = isGlobal
+    ? chainEntries(changed).map(({ Name }) => Name)
+    : yield* affectedServices(entries, change);
+  const stored = <K extends ConfigEntryKind>(of: K): readonly ConfigEntryOf<K>[] =>
+    sortedByName(services.flatMap((service) => changed.find(of, service) ?? []));
+  const intentions = stored("service-intentions");
+  const gateways = isGlobal
+    ? entries.list("ingress-gateway")
+    : sortedByName(services.flatMap((service) => entries.referrers("ingress-gateway", service)));
+  // Consul validates each spelling of a service on its own.
+  const keys = new Set(services.map(foldCase));
+  const affected = new Set([
+    ...services,
+    ...[...CHAIN_KINDS.flatMap((of) => stored(of)), ...intentions].map(({ Name }) => Name),
+    ...gateways.flatMap(namedServicesOf).filter((service) => keys.has(foldCase(service))),
+  ]);
   const chains = new Map<string, ChainSummary>();
   for (const service of affected) {
-    compileChain(changed.find, service);
+    const known = ofConsul.get(service);
+    const chain = known?.hasOneSpelling ? known : summarize(compileChain, changed, name, service);
     yield;
-    chains.set(service, summaryOf(compileLikeConsul(changed.find, service)));
-    yield;
+    if (chain.hasOneSpelling) chains.set(service, chain);
+    else {
+      chains.set(service, summarize(compileLikeConsul, changed, name, service));
+      yield;
+    }
   }
   const chainOf = (service: string): ChainSummary | undefined =>
     chains.get(service) ??
     (isGlobal ? { protocol: protocolOf(changed.find, service), isResolver: true } : undefined);
-  for (const gateway of changed.list("ingress-gateway")) {
-    requireListenerProtocols(gateway, chainOf, false);
-  }
-  for (const entry of changed.list("service-intentions")) {
+  for (const gateway of gateways) requireListenerProtocols(gateway, chainOf, false);
+  for (const entry of intentions) {
     requireHttpForPermissions(entry, chains.get(entry.Name)?.protocol ?? "http");
   }
 }
@@ -81,31 +104,38 @@ export function* requireValidEntryChange(
  * Refuses exactly the changes that the state machine of Consul 1.16.4 refuses. A chain beyond the
  * limits counts as valid.
  *
+ * @returns the chains that it has compiled
  * @throws {RollcallError} `request/refused` with Consul's text
  */
 export function* requireValidForConsul(
-  entries: ConfigEntries,
+  entries: IndexedEntries,
   change: ConfigEntryChange,
-): Generator<void> {
+): Generator<void, ReadonlyMap<string, CompiledSummary>> {
+  const chains = new Map<string, CompiledSummary>();
   requireValidKind(entries, change);
-  if (change.kind === "mesh") return;
-  if (change.kind === "exported-services") return yield* requireValidExports(entries, change);
+  if (change.kind === "exported-services") yield* requireValidExports(entries, change);
+  if (change.kind === "exported-services" || change.kind === "mesh") return chains;
   const { services, gateways, intentions } = yield* dependentsOf(entries, change);
-  const { find } = withChange(entries, change);
+  const changed = withChange(entries, change);
+  const { find } = changed;
   const isExported = exportTest(entries, change);
-  const chains = new Map<string, ChainSummary>();
+  // Consul compiles the chain of every service with intentions. A default chain is always valid.
+  const mayBeRefused = (entry: ServiceIntentions): boolean =>
+    hasPermissions(entry) ||
+    isExported(entry.Name) ||
+    CHAIN_KINDS.some((kind) => find(kind, entry.Name) !== undefined);
   const named = [
     ...services,
-    ...gateways.flatMap(servicesOf),
-    ...intentions.map(({ Name }) => Name),
+    ...gateways.flatMap(namedServicesOf),
+    ...intentions.filter(mayBeRefused).map(({ Name }) => Name),
   ];
   for (const service of new Set(named)) {
     try {
-      const chain = compileLikeConsul(find, service);
-      chains.set(service, summaryOf(chain));
+      const summary = summarize(compileLikeConsul, changed, change.name, service);
+      chains.set(service, summary);
       if (isExported(service)) {
         requireExportable(find, service);
-        requireSameTargets(entries.find, chain);
+        requireSameTargets(entries.find, compileLikeConsul(find, service));
       }
     } catch (error) {
       if (!(error instanceof LimitError)) throw error;
@@ -119,6 +149,7 @@ export function* requireValidForConsul(
   for (const entry of intentions) {
     requireHttpForPermissions(entry, chainOf(entry.Name)?.protocol ?? "http");
   }
+  return chains;
 }
 
 /** Applies the rules that concern only some kinds. */
@@ -148,6 +179,10 @@ function requireValidKind(entries: ConfigEntries, change: ConfigEntryChange): vo
   }
   requireJwtProviders(entries, change);
 }
+
+const hasPermissions = oncePer(({ Sources }: ServiceIntentions): boolean =>
+  (Sources ?? []).some(({ Permissions }) => Permissions?.length),
+);
 
 const isPermissive = (entry: ConfigEntry | undefined): boolean =>
   entry !== undefined && "MutualTLSMode" in entry && entry.MutualTLSMode === "permissive";
@@ -202,7 +237,7 @@ interface Dependents {
 }
 
 function* dependentsOf(
-  entries: ConfigEntries,
+  entries: IndexedEntries,
   { kind, name, next }: ConfigEntryChange,
 ): Generator<void, Dependents> {
   const none = { services: [], gateways: [], intentions: [] };
@@ -210,71 +245,45 @@ function* dependentsOf(
   if (kind === "service-intentions") return { ...none, intentions: own as ServiceIntentions[] };
   if (kind === "ingress-gateway") return { ...none, gateways: own as IngressGateway[] };
   const intentions = entries.list("service-intentions");
-  const gateways = entries.list("ingress-gateway");
   if (kind === "proxy-defaults") {
+    const gateways = entries.list("ingress-gateway");
     return name === GLOBAL
       ? { services: chainEntries(entries).map(({ Name }) => Name), gateways, intentions }
       : none;
   }
-  const referrers = yield* referrersOf(entries, [name]);
-  return {
-    services: [name, ...(referrers.get(name) ?? [])],
-    gateways: gateways.filter((gateway) => servicesOf(gateway).includes(name)),
-    intentions,
-  };
-}
-
-/** Returns, for each of the services, the names of the entries that send requests to it. */
-function* referrersOf(
-  entries: ConfigEntries,
-  services: readonly string[],
-  keyOf = (name: string): string => name,
-): Generator<void, ReadonlyMap<string, readonly string[]>> {
-  const referrers = new Map(services.map((name) => [keyOf(name), [] as string[]]));
+  const referrersOf = <K extends ConfigEntryKind>(of: K): readonly ConfigEntryOf<K>[] =>
+    sortedByName(entries.referrers(of, name));
+  const services = [name];
   let count = 0;
-  for (const entry of chainEntries(entries)) {
+  for (const entry of CHAIN_KINDS.flatMap((of) => referrersOf(of))) {
     for (const service of referencesOf(entry)) {
-      referrers.get(keyOf(service))?.push(entry.Name);
+      if (service === name) services.push(entry.Name);
       if (++count % REFERENCES_PER_STEP === 0) yield;
     }
   }
-  return referrers;
+  const gateways = referrersOf("ingress-gateway").filter((gateway) =>
+    namedServicesOf(gateway).includes(name),
+  );
+  return { services, gateways, intentions };
 }
 
-/**
- * Returns the services whose chains can contain the changed service, in each spelling that Consul
- * validates; the changed one first.
- */
+/** Returns the services whose chains can contain the changed service; the changed one first. */
 function* affectedServices(
-  entries: ConfigEntries,
-  isGlobal: boolean,
-  changed: string,
-): Generator<void, ReadonlySet<string>> {
-  const names = chainEntries(entries).map(({ Name }) => Name);
-  if (isGlobal) return withOtherSpellings(entries, new Set(names));
-  // Only the services in `names` can refer to other services, because the others have no router,
-  // splitter or resolver.
-  const referrers = yield* referrersOf(entries, [changed, ...names], foldCase);
-  const affected = new Set([changed]);
+  entries: IndexedEntries,
+  { kind, name }: ConfigEntryChange,
+): Generator<void, readonly string[]> {
+  const replaced: ConfigEntry | undefined = entries.find(kind, name);
+  const affected = new Set([name]);
   let count = 0;
   // The set grows during the loop, so it also gets the services that refer to the changed service
   // indirectly.
   for (const service of affected) {
-    for (const referrer of referrers.get(foldCase(service)) ?? []) {
-      affected.add(referrer);
+    for (const entry of CHAIN_KINDS.flatMap((of) => sortedByName(entries.referrers(of, service)))) {
+      if (entry !== replaced) affected.add(entry.Name);
       if (++count % REFERENCES_PER_STEP === 0) yield;
     }
   }
-  return withOtherSpellings(entries, affected);
-}
-
-function withOtherSpellings(entries: ConfigEntries, services: ReadonlySet<string>): Set<string> {
-  const folded = new Set([...services].map(foldCase));
-  const named = [
-    ...[...chainEntries(entries), ...entries.list("service-intentions")].map(({ Name }) => Name),
-    ...entries.list("ingress-gateway").flatMap(servicesOf),
-  ];
-  return new Set([...services, ...named.filter((name) => folded.has(foldCase(name)))]);
+  return [...affected];
 }
 
 interface ChainSummary {
@@ -287,15 +296,31 @@ interface ChainSummary {
   readonly isResolver: boolean;
 }
 
-const summaryOf = ({ Protocol, StartNode }: DiscoveryChain): ChainSummary => ({
-  protocol: Protocol,
-  isResolver: StartNode.startsWith("resolver:"),
-});
+interface CompiledSummary extends ChainSummary {
+  /**
+   * Whether the chain spells each name as the entries do. It is then the same for Consul and for
+   * proxies, and need not be compiled for both.
+   */
+  readonly hasOneSpelling: boolean;
+}
 
-const servicesOf = ({ Listeners }: IngressGateway): readonly string[] =>
-  (Listeners ?? [])
-    .flatMap(({ Services }) => Services ?? [])
-    .flatMap(({ Name }) => (Name === "*" ? [] : [Name]));
+/** Compiles a chain, and keeps only what the rules need: a change can affect thousands. */
+function summarize(
+  compile: typeof compileChain,
+  { find }: ConfigEntries,
+  changedName: string,
+  service: string,
+): CompiledSummary {
+  const changedKey = foldCase(changedName);
+  let hasOneSpelling = true;
+  const { Protocol, StartNode } = compile((kind, name) => {
+    const entry = find(kind, name);
+    if (entry !== undefined && entry.Name !== name) hasOneSpelling = false;
+    if (name !== changedName && foldCase(name) === changedKey) hasOneSpelling = false;
+    return entry;
+  }, service);
+  return { protocol: Protocol, isResolver: StartNode.startsWith("resolver:"), hasOneSpelling };
+}
 
 /**
  * Checks that the services of an ingress gateway have the protocols of their listeners.
@@ -324,14 +349,9 @@ function requireListenerProtocols(
  * Checks that a service whose intentions have permissions uses an HTTP-like protocol. Proxies can
  * apply permissions only to HTTP requests.
  */
-function requireHttpForPermissions({ Name, Sources }: ServiceIntentions, protocol: string): void {
-  if (
-    Name === "*" ||
-    isHttpLike(protocol) ||
-    !(Sources ?? []).some(({ Permissions }) => Permissions?.length)
-  ) {
-    return;
-  }
+function requireHttpForPermissions(entry: ServiceIntentions, protocol: string): void {
+  const { Name } = entry;
+  if (Name === "*" || isHttpLike(protocol) || !hasPermissions(entry)) return;
   throw refused(
     `service "${Name}" has protocol "${protocol}", which is incompatible with L7 intentions permissions`,
   );

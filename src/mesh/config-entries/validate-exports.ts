@@ -4,7 +4,7 @@
  */
 import { messageOf, refused } from "../../errors/index.ts";
 import { LimitError } from "../../limits/index.ts";
-import type { ConfigEntryOf, DiscoveryChain } from "../../model/index.ts";
+import { oncePer, type ConfigEntryOf, type DiscoveryChain } from "../../model/index.ts";
 import { isHttpLike, relatedServices, type FindEntry } from "../discovery-chain/index.ts";
 import {
   CHAIN_KINDS,
@@ -56,6 +56,7 @@ const exportedNames = (entry: Exports | undefined): readonly string[] =>
   (entry?.Services ?? [])
     .filter(({ Consumers }) => Consumers?.some(({ Peer }) => Peer !== ""))
     .map(({ Name }) => Name);
+const exportedSetOf = oncePer((entry: Exports) => new Set(exportedNames(entry)));
 
 /**
  * Returns a function that reports whether a service is exported after the change. `*` exports those
@@ -65,7 +66,9 @@ export function exportTest(
   { find }: ConfigEntries,
   { name, next }: ConfigEntryChange,
 ): (service: string) => boolean {
-  const names = new Set(exportedNames(find("exported-services", "default")));
+  const exports = find("exported-services", "default");
+  if (exports === undefined) return () => false;
+  const names = exportedSetOf(exports);
   // Consul treats the changed entry as an entry of a discovery chain, whatever its kind.
   const hasChain = (service: string): boolean =>
     service === name

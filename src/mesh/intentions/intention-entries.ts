@@ -42,9 +42,17 @@ export const intentionsOf = oncePer((entry: ServiceIntentions): readonly Intenti
     if (unknownFieldsOf(entry).length > 0) {
       return enforceableIntention(withUnknownFieldsOf(intention, entry));
     }
-    return intention.ID === "" ? intention : withIntentionHash(intention);
+    if (intention.ID === "") return intention;
+    const known = hashed.get(source);
+    if (known?.destination === entry.Name) return { ...intention, Hash: known.Hash };
+    const complete = withIntentionHash(intention);
+    hashed.set(source, { destination: entry.Name, Hash: complete.Hash });
+    return complete;
   }),
 );
+
+/** The hash of each source with an ID. The versions of an entry share their unchanged sources. */
+const hashed = new WeakMap<SourceIntention, { destination: string; Hash: Intention["Hash"] }>();
 
 /** Returns the source for an intention. Only one with an ID has times and metadata of its own. */
 export const sourceOf = (one: Intention): SourceIntention => ({

@@ -30,27 +30,35 @@ export function normalizeIntentions(
   entry: ServiceIntentions,
   style: WriteStyle = "by name",
 ): ServiceIntentions {
-  const Sources = (entry.Sources ?? []).map((source) => ({
-    ...source,
-    Type: source.Type || "consul",
-    Precedence: precedenceOf(source.Name, entry.Name),
-    Permissions: normalizePermissions(source.Permissions),
-    ...(style === "by ID"
-      ? { LegacyMeta: source.LegacyMeta ?? {} }
-      : {
-          LegacyID: "",
-          // Keep metadata that is not empty, so that the validation refuses it. The write would
-          // lose it.
-          LegacyMeta: countOf(source.LegacyMeta) === 0 ? null : source.LegacyMeta,
-          LegacyCreateTime: null,
-          LegacyUpdateTime: null,
-        }),
-  }));
+  const Sources = (entry.Sources ?? []).map((source) => normalizeSource(source, entry.Name, style));
   return { ...entry, Sources: Sources.toSorted((a, b) => b.Precedence - a.Precedence) };
 }
 
+/** Returns the same object if it is complete, so that a write converts only changed sources. */
+function normalizeSource(
+  source: SourceIntention,
+  destination: string,
+  style: WriteStyle,
+): SourceIntention {
+  const isById = style === "by ID";
+  // Keep metadata that is not empty, so that the validation refuses it. The write would lose it.
+  const keptMeta = countOf(source.LegacyMeta) === 0 ? null : source.LegacyMeta;
+  const fields = {
+    Type: source.Type || "consul",
+    Precedence: precedenceOf(source.Name, destination),
+    Permissions: normalizePermissions(source.Permissions),
+    LegacyID: isById ? source.LegacyID : "",
+    LegacyMeta: isById ? (source.LegacyMeta ?? {}) : keptMeta,
+    LegacyCreateTime: isById ? source.LegacyCreateTime : null,
+    LegacyUpdateTime: isById ? source.LegacyUpdateTime : null,
+  };
+  let name: keyof typeof fields;
+  for (name in fields) if (fields[name] !== source[name]) return { ...source, ...fields };
+  return source;
+}
+
 type Meta = ServiceIntentions["Meta"];
-const countOf = (meta: Meta): number => Object.keys(meta ?? {}).length;
+const countOf = (meta: Meta): number => (meta === null ? 0 : Object.keys(meta).length);
 
 /**
  * Returns the first error of an entry that a client writes: Consul's rules, and those of the

@@ -19,13 +19,18 @@ type HttpMatch = Omit<RouteMatch, "Header"> & { readonly Header: readonly Header
 export const isAction = (action: string): boolean => action === "allow" || action === "deny";
 
 /** Returns the permissions with the names of methods in upper case. */
-export const normalizePermissions = (
+export function normalizePermissions(
   permissions: Intention["Permissions"],
-): Intention["Permissions"] =>
-  permissions?.map(({ HTTP, ...permission }) => ({
+): Intention["Permissions"] {
+  if (!permissions?.some(hasLowerCaseMethod)) return permissions;
+  return permissions.map(({ HTTP, ...permission }) => ({
     ...permission,
     HTTP: HTTP && { ...HTTP, Methods: HTTP.Methods?.map((name) => name.toUpperCase()) ?? null },
-  })) ?? null;
+  }));
+}
+
+const hasLowerCaseMethod = ({ HTTP }: IntentionPermission): boolean =>
+  HTTP?.Methods?.some((name) => name !== name.toUpperCase()) === true;
 
 /** The methods that HTTP defines. */
 export const HTTP_METHODS = new Set(

@@ -22,6 +22,7 @@ import {
   type ConfigEntry,
   type ConfigEntryKind,
 } from "./config-entry.ts";
+import { SourceIntention, type ServiceIntentions } from "./intention.ts";
 import { msgpackCodec, type Codec } from "../schema/msgpack-codec.ts";
 import { oncePer } from "../repeated-inputs.ts";
 import { isOpaqueRecord, type OpaqueRecord } from "../opaque-record.ts";
@@ -113,13 +114,68 @@ const SERVICE_KEYS: ValueCodec<string> = {
   write: (into, Name) => SERVICE_NAME.write(into, { Name }),
 };
 
+/** Encodes a value and reads it in another form. Limits apply to messages, so none apply here. */
+const convert = <A, B>(value: A, from: Codec<A>, to: Codec<B>): B =>
+  to.read(new MsgpackReader(from.encode(value), 0, Infinity));
+
+const SOURCE = msgpackCodec(SourceIntention);
+/**
+ * The pairs of a source of intentions and its record, which have the same msgpack. The write of one
+ * intention keeps the other sources of its entry, so they are converted only once.
+ */
+const recordsOfSources = new WeakMap<SourceIntention, OpaqueRecord>();
+const sourcesOfRecords = new WeakMap<object, SourceIntention>();
+
+function paired(given: SourceIntention): SourceIntention {
+  if (recordsOfSources.has(given)) return given;
+  const source = convert(given, SOURCE, SOURCE);
+  const record = convert(given, SOURCE, ANY) as OpaqueRecord;
+  recordsOfSources.set(source, record);
+  sourcesOfRecords.set(record, source);
+  return source;
+}
+
+/** Returns the entry with sources that `recordOfEntry` and `entryOfRecord` need not convert. */
+export const withPairedSources = (entry: ServiceIntentions): ServiceIntentions => ({
+  ...entry,
+  Sources: entry.Sources?.map(paired) ?? null,
+});
+
+/** Returns the sources of a list of records, if all are paired. */
+function pairedSourcesOf(list: AnyValue | undefined): readonly SourceIntention[] | undefined {
+  if (!Array.isArray(list) || !sourcesOfRecords.has(list[0] as object)) return undefined;
+  const sources = list.map((record) => sourcesOfRecords.get(record as object));
+  return sources.every((source) => source !== undefined) ? sources : undefined;
+}
+
+/** Writes paired records with the codec of their sources, which is several times faster. */
+const SOURCE_RECORDS: ValueCodec<AnyValue> = {
+  read: (from) => ANY.read(from),
+  write: (into, list) => {
+    const sources = pairedSourcesOf(list);
+    if (sources === undefined) return ANY.write(into, list);
+    into.listHeader(sources.length);
+    for (const source of sources) SOURCE.write(into, source);
+  },
+};
+
+const INTENTIONS = recordCodec({ Sources: SOURCE_RECORDS });
+
+/** Returns the msgpack of the record of a `service-intentions` entry. */
+export function encodeIntentionsRecord(record: OpaqueRecord): Uint8Array {
+  const into = new MsgpackWriter();
+  INTENTIONS.write(into, record);
+  return into.finish();
+}
+
 const PLAIN = recordCodec({});
 const IN_RAW = rawCodec(null, PLAIN);
 
-/** The kinds that are not plain msgpack maps with text keys and 64-bit floats. */
+/** The kinds with a codec of their own. The others are maps with text keys and 64-bit floats. */
 const FORMS: ReadonlyMap<string, ValueCodec<OpaqueRecord | null>> = new Map([
   ["proxy-defaults", { ...IN_RAW, read: (from) => (from.takeNil() ? null : IN_RAW.read(from)) }],
   ["service-splitter", recordCodec({ Splits: listCodec(recordCodec({ Weight: WEIGHT })) })],
+  ["service-intentions", INTENTIONS],
   ["bound-api-gateway", recordCodec({ Services: recordCodec({}, SERVICE_KEYS) })],
 ]);
 
@@ -157,7 +213,7 @@ const typedCodec = (kind: ConfigEntryKind) =>
   codecOfSchema(CONFIG_ENTRIES[kind]) as Codec<ConfigEntry>;
 
 /** The records from which entries were decoded. */
-const sources = new WeakMap<ConfigEntry, OpaqueRecord>();
+const records = new WeakMap<ConfigEntry, OpaqueRecord>();
 
 /**
  * Decodes the fields of a record that this version knows; `unknownFieldsOf` names the others.
@@ -169,9 +225,10 @@ export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
   if (!isConfigEntryKind(kind)) {
     throw new RollcallError("wire/malformed", `invalid config entry kind: ${kind}`);
   }
-  // The record was checked against the limits of its message already, so none apply here.
-  const entry = typedCodec(kind).read(new MsgpackReader(ANY.encode(record), 0, Infinity));
-  sources.set(entry, record);
+  const Sources = kind === "service-intentions" ? pairedSourcesOf(record["Sources"]) : undefined;
+  const entry = convert(Sources ? { ...record, Sources: null } : record, ANY, typedCodec(kind));
+  if (Sources) Object.assign(entry, { Sources });
+  records.set(entry, record);
   return entry;
 }
 
@@ -179,8 +236,16 @@ export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
  * Returns the record of an entry. If `entryOfRecord` has returned this entry, the record has the
  * unknown fields too.
  */
-export const recordOfEntry = (entry: ConfigEntry): OpaqueRecord =>
-  sources.get(entry) ??
-  (ANY.read(
-    new MsgpackReader(typedCodec(entry.Kind as ConfigEntryKind).encode(entry), 0, Infinity),
-  ) as OpaqueRecord);
+export function recordOfEntry(entry: ConfigEntry): OpaqueRecord {
+  const known = records.get(entry);
+  if (known !== undefined) return known;
+  const codec = typedCodec(entry.Kind as ConfigEntryKind);
+  const sources = "Sources" in entry ? entry.Sources : null;
+  if (!sources?.some((source) => recordsOfSources.has(source))) {
+    return convert(entry, codec, ANY) as OpaqueRecord;
+  }
+  const record = convert({ ...entry, Sources: null }, codec, ANY) as OpaqueRecord;
+  return Object.assign(record, {
+    Sources: sources.map((source) => recordsOfSources.get(paired(source))),
+  });
+}

@@ -12,49 +12,65 @@ import {
   type Static,
   type TSchema,
 } from "../schema/schema.ts";
+import { oncePer } from "../repeated-inputs.ts";
 import { isZeroValue } from "../schema/zero-value.ts";
 
-/** The low and the high 32 bits: bigints would take ten times as long. */
+/** The low and the high 32 bits, with a sign: bigints would take ten times as long. */
 type Hash = readonly [low: number, high: number];
 type Fields = Readonly<Record<string, unknown>>;
 
 const EMPTY: Hash = [0, 0];
-const TWO_32 = 2 ** 32;
 
 function fnv(bytes: Uint8Array, length: number): Hash {
-  let low = 0x8422_2325;
-  let high = 0xcbf2_9ce4;
+  let low = 0x8422_2325 | 0;
+  let high = 0xcbf2_9ce4 | 0;
   for (let at = 0; at < length; at += 1) {
     // The prime is 2^40 + 435.
-    const product = low * 435;
-    high = (Math.imul(high, 435) + (low << 8) + Math.floor(product / TWO_32)) >>> 0;
-    low = (product ^ (bytes[at] as number)) >>> 0;
+    const carry = ((low >>> 16) * 435 + (((low & 0xffff) * 435) >>> 16)) >>> 16;
+    high = (Math.imul(high, 435) + (low << 8) + carry) | 0;
+    low = Math.imul(low, 435) ^ (bytes[at] as number);
   }
   return [low, high];
 }
 
-const scratch = Buffer.alloc(16);
+const scratch = new Uint8Array(64);
+const view = new DataView(scratch.buffer);
 
 function hashText(text: string): Hash {
+  // Most texts are short and in ASCII, and need no buffer of their own.
+  let at = 0;
+  for (; at < scratch.length && at < text.length && text.charCodeAt(at) < 0x80; at += 1) {
+    scratch[at] = text.charCodeAt(at);
+  }
+  if (at === text.length) return fnv(scratch, at);
   const bytes = encodeGoText(text);
   return fnv(bytes, bytes.length);
 }
-const hashByte = (value: number): Hash => fnv(scratch, scratch.writeUInt8(value));
-const hashInteger = (value: number | bigint, bits = 64): Hash => {
-  scratch.writeBigUInt64LE(BigInt.asUintN(64, BigInt(value)));
-  return fnv(scratch, bits / 8);
-};
 
-function inOrder(first: Hash, second: Hash): Hash {
-  scratch.writeUInt32LE(first[0], 0);
-  scratch.writeUInt32LE(first[1], 4);
-  scratch.writeUInt32LE(second[0], 8);
-  return fnv(scratch, scratch.writeUInt32LE(second[1], 12));
+function hashInteger(value: number | bigint, bits = 64): Hash {
+  view.setBigUint64(0, BigInt(value), true);
+  return fnv(scratch, bits / 8);
+}
+const hashByte = (value: number): Hash => hashInteger(value, 8);
+const HASH_OF_ZERO = hashInteger(0);
+
+function hashFloat(value: number, bits = 64): Hash {
+  if (bits === 32) view.setFloat32(0, value, true);
+  else view.setFloat64(0, value, true);
+  return fnv(scratch, bits / 8);
 }
 
-function withField(hash: Hash, name: string, value: Hash): Hash {
-  const field = inOrder(hashText(name), value);
-  return [(hash[0] ^ field[0]) >>> 0, (hash[1] ^ field[1]) >>> 0];
+function inOrder(first: Hash, second: Hash): Hash {
+  view.setInt32(0, first[0], true);
+  view.setInt32(4, first[1], true);
+  view.setInt32(8, second[0], true);
+  view.setInt32(12, second[1], true);
+  return fnv(scratch, 16);
+}
+
+function withField(hash: Hash, name: Hash, value: Hash): Hash {
+  const field = inOrder(name, value);
+  return [hash[0] ^ field[0], hash[1] ^ field[1]];
 }
 
 const hashList = <T>(items: readonly T[], hashItem: (item: T) => Hash): Hash =>
@@ -62,7 +78,7 @@ const hashList = <T>(items: readonly T[], hashItem: (item: T) => Hash): Hash =>
 
 const hashMap = (values: FieldSchema, map: Fields): Hash =>
   Object.entries(map).reduce(
-    (hash, [key, value]) => withField(hash, key, hashOf(values, value)),
+    (hash, [key, value]) => withField(hash, hashText(key), hashOf(values, value)),
     EMPTY,
   );
 
@@ -77,14 +93,30 @@ const ADDED: ReadonlySet<string> = new Set([
   "ExportedServicesConfigEntry.Kind",
 ]);
 
-function hashStruct(schema: FieldSchema, record: Fields): Hash {
+/** Returns the parts of a struct's hash that do not depend on its values. */
+const layoutOf = oncePer((schema: FieldSchema) => {
   const struct = schema["x-struct"] ?? "";
-  let hash = hashText(struct);
-  if (SCOPED.test(struct)) hash = withField(hash, "EnterpriseMeta", hashText("EnterpriseMeta"));
-  for (const [name, field] of Object.entries({ ...schema.properties, ...schema["x-wire-only"] })) {
-    if (IGNORED.has(name) || ADDED.has(`${struct}.${name}`)) continue;
-    if (field["x-newest"] === true && isZeroValue(field, record[name])) continue;
-    hash = withField(hash, name, hashOf(field, record[name]));
+  const scope = hashText("EnterpriseMeta");
+  return {
+    start: SCOPED.test(struct) ? withField(hashText(struct), scope, scope) : hashText(struct),
+    fields: Object.entries({ ...schema.properties, ...schema["x-wire-only"] })
+      .filter(([name]) => !IGNORED.has(name) && !ADDED.has(`${struct}.${name}`))
+      .map(([name, field]) => ({
+        name,
+        field,
+        kind: fieldKind(field),
+        isNewest: field["x-newest"] === true,
+        nameHash: hashText(name),
+      })),
+  };
+});
+
+function hashStruct(schema: FieldSchema, record: Fields): Hash {
+  const { start, fields } = layoutOf(schema);
+  let hash = start;
+  for (const { name, field, kind, isNewest, nameHash } of fields) {
+    if (isNewest && isZeroValue(field, record[name])) continue;
+    hash = withField(hash, nameHash, hashOf(field, record[name], kind));
   }
   return hash;
 }
@@ -94,9 +126,10 @@ function hashStruct(schema: FieldSchema, record: Fields): Hash {
  *
  * @param value undefined: the zero value of a field that only messages have
  */
-function hashOf(schema: FieldSchema, value: unknown): Hash {
-  const kind = fieldKind(schema);
-  if (value === null) return ["list", "map", "bytes"].includes(kind) ? EMPTY : hashInteger(0);
+function hashOf(schema: FieldSchema, value: unknown, kind = fieldKind(schema)): Hash {
+  if (value === null) {
+    return kind === "list" || kind === "map" || kind === "bytes" ? EMPTY : HASH_OF_ZERO;
+  }
   switch (kind) {
     case "struct":
       return hashStruct(schema, value as Fields);
@@ -118,12 +151,7 @@ function hashOf(schema: FieldSchema, value: unknown): Hash {
         schema["x-bits"],
       );
     case "float":
-      return fnv(
-        scratch,
-        schema["x-bits"] === 32
-          ? scratch.writeFloatLE(value as number)
-          : scratch.writeDoubleLE(value as number),
-      );
+      return hashFloat(value as number, schema["x-bits"]);
     case "time":
       // Go's `time.Time` has no exported field, so only its name is hashed.
       return hashText("Time");
@@ -145,7 +173,7 @@ function schemaOfValue(value: unknown): FieldSchema {
  */
 export function structHash<T extends TSchema>(schema: T, value: Static<T>): bigint {
   const [low, high] = hashOf(schema, value);
-  return (BigInt(high) << 32n) | BigInt(low);
+  return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Go's zero values, which fields have until they are set. */
 import { ZERO_TIME } from "../../encoding/msgpack/index.ts";
+import { oncePer } from "../repeated-inputs.ts";
 import { fieldKind, type FieldSchema, type Static, type TSchema } from "./schema.ts";
 
 /** Returns a record whose fields all have their zero value. */
@@ -54,11 +55,10 @@ const ZEROS = {
  * Whether a field is unset. Empty lists and maps are, and structs whose fields all are; a pointer
  * to such a struct is not.
  */
-export const isZeroValue = (field: TSchema, value: unknown): boolean => zeroTest(field)(value);
+export const isZeroValue = (field: TSchema, value: unknown): boolean => zeroTestOf(field)(value);
+const zeroTestOf = oncePer(zeroTest);
 
-/**
- * Returns a test for the zero value of a schema. It is faster than `isZeroValue` for many values.
- */
+/** Returns a test for the zero value of a schema. */
 export function zeroTest(schema: FieldSchema): (value: unknown) => boolean {
   const kind = fieldKind(schema);
   if (kind === "list" || kind === "map" || kind === "bytes") {

@@ -96,7 +96,11 @@ const write = (context: WriteContext, op: Op, entry: ConfigEntry): Promise<boole
     const next = isDeleted ? undefined : asStored(context, entry);
     // As in Consul, a write that changes nothing keeps the index, and succeeds with any expected
     // index.
-    if (known && next && sameRecord(known, entryOfRecord(recordOfEntry(next)))) {
+    if (
+      next &&
+      known?.Hash === next.Hash &&
+      sameRecord(known, entryOfRecord(recordOfEntry(next)))
+    ) {
       return true;
     }
 

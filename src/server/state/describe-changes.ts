@@ -4,6 +4,7 @@
  */
 import { filterInSteps, forEachInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
 import {
+  encodeIntentionsRecord,
   LEFTOVER_KEY,
   REDACTED_SECRET,
   sameBytes,
@@ -18,6 +19,7 @@ import {
   PreparedQuery,
   type ServiceIntentions,
   type Session,
+  type SourceIntention,
 } from "../../model/index.ts";
 import { foldCase, joinKey } from "./keys.ts";
 import { getIndex, getText, OPAQUE_RECORD } from "./opaque-record.ts";
@@ -283,11 +285,14 @@ function describeAclObject(
   return { ...change, previous: versionOf({ ModifyIndex, Policies, Roles }) };
 }
 
-const versionOf = (record: OpaqueRecord): RecordedChange["previous"] => ({
+const versionOf = (
+  record: OpaqueRecord,
+  Value = OPAQUE_RECORD.encode(record),
+): RecordedChange["previous"] => ({
   ModifyIndex: getIndex(record, "ModifyIndex"),
   LockIndex: 0,
   Flags: 0n,
-  Value: OPAQUE_RECORD.encode(record),
+  Value,
 });
 
 /** Returns a change without a previous value. */
@@ -396,13 +401,14 @@ function describeEntry(
   const Service = kind.startsWith("service-") || kind.endsWith("-gateway") ? name : "";
   // An inline certificate contains its private key, so its previous value is not kept.
   const isKept = keepsValues && before !== undefined && kind !== "inline-certificate";
-  const previous = isKept ? versionOf(before) : undefined;
   if (kind !== "service-intentions") {
+    const previous = isKept ? versionOf(before) : undefined;
     return [
       { ...eventOf("config-entry", Action, "", { Service }), Name: `${kind}/${name}`, previous },
     ];
   }
-  const Output = compareSources(sourcesOf(before), sourcesOf(after));
+  const previous = isKept ? versionOf(before, encodeIntentionsRecord(before)) : undefined;
+  const Output = compareSources(actionsOf(before, after), actionsOf(after, before));
   return [{ ...eventOf("intention", Action, "", { Service, Output }), Name: name, previous }];
 }
 
@@ -435,14 +441,25 @@ const settingsOf = (record: OpaqueRecord): OpaqueRecord => ({
   Hash: null,
 });
 
-/** Returns the action of each source in a `service-intentions` entry, by the name of the source. */
-function sourcesOf(record: OpaqueRecord | undefined): ReadonlyMap<string, string> {
-  const entry = record && (decodeStoredEntry(record) as ServiceIntentions);
+const sourcesOf = (record: OpaqueRecord | undefined): readonly SourceIntention[] =>
+  (record && (decodeStoredEntry(record) as ServiceIntentions).Sources) ?? [];
+
+/**
+ * Returns the action of each source in a `service-intentions` entry, by the name of the source. It
+ * leaves out the sources that the entry shares with its other version.
+ */
+function actionsOf(
+  record: OpaqueRecord | undefined,
+  other: OpaqueRecord | undefined,
+): ReadonlyMap<string, string> {
+  const shared = new Set(sourcesOf(other));
   return new Map(
-    entry?.Sources?.map(({ Name, Peer, Action }) => [
-      Peer === "" ? Name : `${Name} of peer ${Peer}`,
-      Action || "permissions",
-    ]),
+    sourcesOf(record)
+      .filter((source) => !shared.has(source))
+      .map(({ Name, Peer, Action }) => [
+        Peer === "" ? Name : `${Name} of peer ${Peer}`,
+        Action || "permissions",
+      ]),
   );
 }
 

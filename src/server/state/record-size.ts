@@ -5,7 +5,7 @@
  * `memoryUpTo` is too high here: it counts the names of all fields, which stored records share, and
  * two bytes for each character.
  */
-import type { Command, DirEntry } from "../../model/index.ts";
+import { oncePer, type Command, type DirEntry, type OpaqueRecord } from "../../model/index.ts";
 import { KEPT_FIELDS } from "../../encoding/msgpack/index.ts";
 
 const SLOT_BYTES = 8;
@@ -84,6 +84,23 @@ export const sizeOfKey = (key: string): number => TREE_ENTRY_BYTES + sizeOfText(
  * Estimates the memory of an opaque record, including the decoded form that reads keep beside it.
  */
 export const sizeOfOpaqueRecord = (record: unknown): number => 2 * sizeOfRecord(record);
+
+const sizeOfSource = oncePer<object, number>(sizeOfRecord);
+
+/**
+ * Returns `sizeOfOpaqueRecord` of a config entry. The versions of an entry share their unchanged
+ * sources of intentions, so each is measured once.
+ */
+export function sizeOfConfigEntry(entry: OpaqueRecord): number {
+  const { Sources } = entry;
+  if (!Array.isArray(Sources)) return sizeOfOpaqueRecord(entry);
+  let sizeBytes = sizeOfRecord({ ...entry, Sources: [] });
+  for (const source of Sources as readonly unknown[]) {
+    const isObject = typeof source === "object" && source !== null;
+    sizeBytes += SLOT_BYTES + (isObject ? sizeOfSource(source) : sizeOfRecord(source));
+  }
+  return 2 * sizeBytes;
+}
 
 /**
  * Returns about how much a command can add to the state. Index entries double the size of most

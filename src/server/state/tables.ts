@@ -24,11 +24,12 @@ import {
   type ServiceIntentions,
 } from "../../model/index.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
+import { referenceKeysOf } from "./mesh/entry-references.ts";
 import { getIndex, getRecords, getText, OPAQUE_RECORD } from "./opaque-record.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { decodeInAdvance, decodeIntention, decodeStoredEntry } from "./record-decoder.ts";
 import { part, partsOfEntry } from "./record-parts.ts";
-import { sizeOfEntry, sizeOfOpaqueRecord, sizeOfRecord } from "./record-size.ts";
+import { sizeOfConfigEntry, sizeOfEntry, sizeOfOpaqueRecord, sizeOfRecord } from "./record-size.ts";
 import * as codecs from "./snapshot-codecs.ts";
 import { Table, type Property, type TableSchema } from "./table.ts";
 
@@ -87,8 +88,10 @@ const opaque = (
       .concat(secondaryKeyOf(record))
       .filter((one) => one !== ""),
   indexes: {
-    secondary: (record: OpaqueRecord) =>
-      [secondaryKeyOf(record)].flat().filter((one) => one !== ""),
+    secondary: (record: OpaqueRecord) => {
+      const keys = secondaryKeyOf(record);
+      return (typeof keys === "string" ? [keys] : keys).filter((one) => one !== "");
+    },
   },
   sizeOf: sizeOfOpaqueRecord,
   modifyIndexOf: (record: OpaqueRecord) => getIndex(record, "ModifyIndex"),
@@ -222,6 +225,12 @@ const CHECKS: TableRow<HealthCheck, "byInstance" | "byService" | "byStatus" | "b
     sizeOf: (check) => sizeOfRecord(check) - Math.floor(sizeOfRecord(check.ServiceTags) / 2),
   };
 
+const ENTRIES = opaque(
+  (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
+  (entry) => getRecords(entry, "Sources").map((source) => getText(source, "LegacyID")),
+  partsOfEntry,
+);
+
 /**
  * The definitions of all tables, in the order in which Consul writes them to a snapshot
  * (agent/consul/fsm/snapshot_oss.go).
@@ -339,11 +348,9 @@ export const TABLES = {
   }),
   configEntries: table(22, "ConfigEntry", codecs.CONFIG_ENTRY, {
     indexRow: "config-entries",
-    ...opaque(
-      (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
-      (entry) => getRecords(entry, "Sources").map((source) => getText(source, "LegacyID")),
-      partsOfEntry,
-    ),
+    ...ENTRIES,
+    indexes: { ...ENTRIES.indexes, byService: referenceKeysOf },
+    sizeOf: sizeOfConfigEntry,
     onPut: decodeInAdvance((record) => {
       const entry = decodeStoredEntry(record);
       if (entry?.Kind === "service-intentions") {

@@ -176,7 +176,7 @@ export class WriteTx {
    * table.
    */
   putOpaque(name: OpaqueTableName, record: OpaqueRecord, index: number = this.index): void {
-    const table = this.tables[name];
+    const table = this.tables[name] as Table<OpaqueRecord, "secondary">;
     this.put(table, {
       ...record,
       CreateIndex: table.get(table.keyOf(record))?.["CreateIndex"] ?? BigInt(index),
@@ -190,7 +190,7 @@ export class WriteTx {
    * not exist.
    */
   deleteOpaque(name: OpaqueTableName, key: string): void {
-    const removed = this.remove(this.tables[name], key);
+    const removed = this.remove(this.tables[name] as Table<OpaqueRecord, "secondary">, key);
     if (removed !== undefined) this.#bumpTable(name);
   }
 

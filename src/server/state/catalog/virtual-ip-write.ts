@@ -23,6 +23,7 @@ import {
   type ServiceVirtualIp,
 } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
+import { linkedNamesOf, referencePrefixOf } from "../mesh/entry-references.ts";
 import { getRecords, getText } from "../opaque-record.ts";
 import { indexRow, virtualIpKeyOf } from "../tables.ts";
 import type { WriteTx } from "../write-tx.ts";
@@ -46,9 +47,6 @@ const isEnabled = ({ local }: WriteTx, key: string): boolean =>
 
 const entryOf = ({ local }: WriteTx, kind: string, name: string): OpaqueRecord | undefined =>
   local.tables.configEntries.get(joinKey(kind, foldCase(name)));
-
-const linkedNamesOf = (gateway: OpaqueRecord): readonly string[] =>
-  getRecords(gateway, "Services").map((service) => getText(service, "Name"));
 
 /** Returns the address of a service in the catalog of `tx`, and assigns one if it has none. */
 function assignVirtualIp({ local, peer: Peer }: WriteTx, Name: string): string {
@@ -132,11 +130,12 @@ function isLinked(tx: WriteTx, name: string, { deleted, replaced }: Release): bo
           .map(({ Service }) => Service);
   const matchesWildcard =
     name !== CONSUL_SERVICE && instances.some((one) => one?.Kind === "" && !one.Connect.Native);
-  return configEntries.rows
-    .values(joinKey(GATEWAY, ""))
-    .filter((gateway) => gateway !== replaced)
-    .flatMap(linkedNamesOf)
-    .some((linked) => foldCase(linked) === foldCase(name) || (linked === "*" && matchesWildcard));
+  return [name, ...(matchesWildcard ? ["*"] : [])].some((linked) =>
+    configEntries
+      .index("byService")
+      .values(referencePrefixOf(GATEWAY, linked))
+      .some((gateway) => gateway !== replaced),
+  );
 }
 
 /** Returns the service to which a config entry gives a virtual IP; undefined if there is none. */

@@ -9,6 +9,7 @@ import { foldCase, joinKey } from "../keys.ts";
 import { decodeStoredEntry } from "../record-decoder.ts";
 import { part } from "../record-parts.ts";
 import type { TableReader } from "../tables.ts";
+import { referencePrefixOf } from "./entry-references.ts";
 
 export class ConfigEntryView {
   readonly #table: TableReader<"configEntries">;
@@ -55,6 +56,14 @@ export class ConfigEntryView {
    */
   stored(): readonly ConfigEntry[] {
     return decodeAll(this.#table("configEntries").rows.values());
+  }
+
+  /** Returns the entries of a kind that name a service in any spelling, in no particular order. */
+  referrers<K extends ConfigEntryKind>(kind: K, service: string): readonly ConfigEntryOf<K>[] {
+    const records = this.#table("configEntries")
+      .index("byService")
+      .values(referencePrefixOf(kind, service));
+    return records.map((record) => decodeStoredEntry(record) as ConfigEntryOf<K>);
   }
 
   #recordsOf(kind: ConfigEntryKind, used = part.kind(kind)): readonly OpaqueRecord[] {

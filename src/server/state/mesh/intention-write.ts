@@ -5,7 +5,12 @@
 import type { Steps } from "../../../collections/index.ts";
 import { mutateIntentions } from "../../../mesh/intentions/index.ts";
 import { refused } from "../../../errors/index.ts";
-import { configEntryHash, IntentionMutation, type OpaqueRecord } from "../../../model/index.ts";
+import {
+  configEntryHash,
+  IntentionMutation,
+  withPairedSources,
+  type OpaqueRecord,
+} from "../../../model/index.ts";
 import { configEntryCommand } from "./config-entry-commands.ts";
 import { applyConfigEntry } from "./config-entry-write.ts";
 import { applyLegacyIntention } from "../legacy/intention-write.ts";
@@ -33,7 +38,7 @@ export function* applyIntention(tx: WriteTx, request: OpaqueRecord): Steps<null>
   const op = entry.Sources?.length ? "upsert" : "delete";
   const { body } = configEntryCommand(
     op,
-    { ...entry, Hash: configEntryHash(entry) },
+    { ...withPairedSources(entry), Hash: configEntryHash(entry) },
     { isValidated: false },
   );
   yield* applyConfigEntry(tx, body as OpaqueRecord);

@@ -84,13 +84,15 @@ export function parseHost(address: string): Host {
   return ip === undefined ? { kind: "name", text: address } : { kind: "ip", ip };
 }
 
+const HEX_BYTES = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+
 /**
  * Returns lower-case hexadecimal digits: the label of `.addr` names, and a key to compare addresses
  * by.
  */
 export function hexOf(bytes: Uint8Array): string {
   let hex = "";
-  for (const byte of bytes) hex += byte.toString(16).padStart(2, "0");
+  for (const byte of bytes) hex += HEX_BYTES[byte];
   return hex;
 }
 

@@ -124,20 +124,20 @@ function compileAnswer(
   targetIds: Map<string, number>,
   parentIds: Map<string, number>,
 ): AnswerBlock {
-  const written = encodeRecord(record, compressTo);
+  const { bytes, plainSizeBytes } = encodeRecord(record, compressTo);
   if (record.type !== "SRV") {
     const full = compileRecords(additional, compressTo);
-    return { ...written, targetAt: 0, targetId: -1, parentId: -1, full, brief: full };
+    return { bytes, plainSizeBytes, targetAt: 0, targetId: -1, parentId: -1, full, brief: full };
   }
   const { target } = record.data;
   const targetId = assignId(targetIds, target);
-  const parent = target.subarray(1 + (target[0] ?? 0));
+  const parent = target.slice(1 + (target[0] ?? 0));
   const parentId = parent.length > 1 ? assignId(parentIds, parent) : -1;
-  const targetAt = written.bytes.length - target.length;
+  const targetAt = bytes.length - target.length;
   const full = compileRecords(additional, compressTo, target);
   const briefPositions = new Set(findTargetRecords(target, additional));
   const brief = toBlocks(full.list.filter((_, i) => briefPositions.has(i)));
-  return { ...written, targetAt, targetId, parentId, full, brief };
+  return { bytes, plainSizeBytes, targetAt, targetId, parentId, full, brief };
 }
 
 function assignId(ids: Map<string, number>, name: Name): number {
@@ -177,9 +177,10 @@ function compileRecords(
     records.map((record): Block => {
       const isTargetRecord =
         target !== undefined && compressTo !== undefined && sameName(record.name, target);
-      return isTargetRecord
-        ? { ...encodeWithoutOwner(record, compressTo), owner: compressName(target, compressTo) }
-        : { ...encodeRecord(record, compressTo), owner: undefined };
+      const encode = isTargetRecord ? encodeWithoutOwner : encodeRecord;
+      const { bytes, plainSizeBytes } = encode(record, compressTo);
+      const owner = isTargetRecord ? compressName(target, compressTo) : undefined;
+      return { bytes, plainSizeBytes, owner };
     }),
   );
 }

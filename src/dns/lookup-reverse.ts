@@ -8,7 +8,6 @@ import { getOrCreate } from "../collections/index.ts";
 import type { DnsConfig } from "../config/index.ts";
 import { ipText, parseIp, type IpBytes } from "../encoding/go/index.ts";
 import type { Delegate } from "../rpc/index.ts";
-import { hexOf } from "./choose-address.ts";
 import { allNodesQuery, instancesAtQuery } from "./catalog-reads.ts";
 import type { Name } from "./names.ts";
 import { RECORD_TYPES } from "./records.ts";
@@ -22,7 +21,7 @@ export interface ReverseQuestion {
 }
 
 export class ReverseLookup {
-  /** For each list of nodes from the catalog, the node names by their address in hexadecimal. */
+  /** For each list of nodes from the catalog, the node names by their address. */
   readonly #nodes = new WeakMap<object, ReadonlyMap<string, string>>();
 
   /**
@@ -50,7 +49,7 @@ export class ReverseLookup {
   async #nodeAt(delegate: Delegate, address: IpBytes, dns: DnsConfig): Promise<string | undefined> {
     const { value } = await delegate.call("Catalog.ListNodes", allNodesQuery(dns));
     const names = getOrCreate(this.#nodes, value, () => namesByAddress(value.Nodes));
-    return names.get(hexOf(address));
+    return names.get(ipText(address));
   }
 
   /**
@@ -70,7 +69,7 @@ export class ReverseLookup {
 }
 
 /**
- * Returns the node names by their address in hexadecimal. If several nodes have the same address,
+ * Returns the node names by their address in Go's notation. If several nodes have the same address,
  * the first one is used.
  */
 function namesByAddress(
@@ -78,10 +77,10 @@ function namesByAddress(
 ): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const { Node, Address } of nodes) {
-    const ip = parseIp(Address);
-    if (ip === undefined) continue;
-    const hex = hexOf(ip);
-    if (!names.has(hex)) names.set(hex, Node);
+    // Parsing is slow, and only changes IPv6 addresses and numbers with leading zeros.
+    const ip = /:|\b0\d/.test(Address) ? parseIp(Address) : undefined;
+    const text = ip === undefined ? Address : ipText(ip);
+    if (!names.has(text)) names.set(text, Node);
   }
   return names;
 }

@@ -4,7 +4,8 @@
  *
  * A reply contains all instances, up to `ANSWERS_MAX`; truncate.ts selects some of them for each
  * query. Unless other names had to be resolved, a reply depends only on the catalog value, the
- * question and the configuration, and can be cached.
+ * question and the configuration, and can be cached. The first SRV query of a large service gets a
+ * reply of its own, because encoding all instances is wasted if they change before the next one.
  */
 import { parseDuration, parseIp, SECOND } from "../encoding/go/index.ts";
 import { portNamed, WEIGHT_MAX, type CheckServiceNode } from "../model/index.ts";
@@ -65,6 +66,8 @@ export interface ServiceQuestion extends AddressContext {
   readonly answerMax: number;
   /** Whether the answers keep the order of the instances. Default: random order. */
   readonly isSorted?: boolean;
+  /** Whether the question was asked of the same instances before, so a cached reply will pay. */
+  readonly isRepeated?: boolean;
 }
 
 interface Instance {
@@ -92,11 +95,10 @@ export async function serviceReply(
   }
   const ttlS = question.ttlS ?? serviceTtlS(question);
   if (question.type === RECORD_TYPES.SRV.code) {
-    const reusable = !nodes.some((node) =>
-      needsNameResolution(instanceOf(node, question), question.zone),
-    );
-    // A reply with resolved names is used only once, so it has no more answers than needed to
-    // detect truncation.
+    const reusable =
+      (question.isRepeated === true || nodes.length <= question.answerMax) &&
+      !nodes.some((node) => needsNameResolution(instanceOf(node, question), question.zone));
+    // A reply that is used only once has no more answers than needed to detect truncation.
     const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
     const targets = srvTargets(inOrder, question, reusable ? ANSWERS_MAX : question.answerMax + 1);
     if (targets.length === 0) return noData(question);

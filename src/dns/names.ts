@@ -21,8 +21,10 @@ const POINTER_BITS = 0xc0;
  * limit, a chain could have 8,000, for each name of a message.
  */
 const POINTERS_MAX = 127;
-/** The name that `readName` is decoding. */
+/** The name that `readName` is decoding, or that `encodeName` is encoding. */
 const labelBytes = new Uint8Array(NAME_MAX_BYTES);
+const DOT = 0x2e;
+const encoder = new TextEncoder();
 
 export interface ReadName {
   readonly name: Name;
@@ -72,16 +74,18 @@ export function readName(message: Uint8Array, offset: number): ReadName {
 export function encodeName(text: string): Name | undefined {
   if (text === "" || text === ".") return Uint8Array.of(0);
   if (text.length > NAME_MAX_BYTES) return undefined;
-  const labels = (text.endsWith(".") ? text.slice(0, -1) : text).split(".");
-  const bytes: number[] = [];
-  for (const label of labels) {
-    const encoded = new TextEncoder().encode(label);
-    if (encoded.length === 0 || encoded.length > LABEL_MAX_BYTES) return undefined;
-    bytes.push(encoded.length, ...encoded);
-    if (bytes.length >= NAME_MAX_BYTES) return undefined;
+  // Each dot becomes the length of the label after it. The last one becomes the empty label.
+  const dotted = text.endsWith(".") ? `.${text}` : `.${text}.`;
+  const { read, written } = encoder.encodeInto(dotted, labelBytes);
+  if (read < dotted.length) return undefined;
+  for (let at = 0; at < written - 1;) {
+    const size = labelBytes.indexOf(DOT, at + 1) - at - 1;
+    if (size === 0 || size > LABEL_MAX_BYTES) return undefined;
+    labelBytes[at] = size;
+    at += 1 + size;
   }
-  bytes.push(0);
-  return Uint8Array.from(bytes);
+  labelBytes[written - 1] = 0;
+  return labelBytes.slice(0, written);
 }
 
 /**
@@ -139,11 +143,7 @@ export function findSharedSuffix(name: Name, other: Name): SharedSuffix | undefi
     prefixBytes += 1 + (name[prefixBytes] ?? 0)
   ) {
     const at = other.length - (name.length - prefixBytes);
-    if (
-      at >= 0 &&
-      isLabelStart(other, at) &&
-      endsWithBytes(name, other.subarray(at), prefixBytes)
-    ) {
+    if (at >= 0 && isLabelStart(other, at) && endsWithBytes(name, other, prefixBytes, at)) {
       return { prefixBytes, at };
     }
   }
@@ -157,12 +157,12 @@ function isLabelStart(name: Name, offset: number): boolean {
 }
 
 /**
- * Reports whether a name ends with a suffix, ignoring case. That does not affect the length bytes
- * of labels, because they are smaller than any letter.
+ * Reports whether two names are equal from these offsets on, ignoring case. That does not affect
+ * the length bytes of labels, because they are smaller than any letter.
  */
-function endsWithBytes(name: Name, suffix: Name, from: number): boolean {
-  for (let i = 0; i < suffix.length; i++) {
-    if (lowerCase(name[from + i] ?? 0) !== lowerCase(suffix[i] ?? 0)) return false;
+function endsWithBytes(name: Name, other: Name, from: number, otherFrom = 0): boolean {
+  for (let i = 0; otherFrom + i < other.length; i++) {
+    if (lowerCase(name[from + i] ?? 0) !== lowerCase(other[otherFrom + i] ?? 0)) return false;
   }
   return true;
 }

@@ -151,8 +151,8 @@ class DataWriter {
     this.u16(value >>> 16);
     this.u16(value);
   }
-  bytes(value: Uint8Array): void {
-    for (const byte of value) this.#bytes.push(byte);
+  bytes(value: Uint8Array, length = value.length): void {
+    for (let at = 0; at < length; at++) this.#bytes.push(value[at] ?? 0);
   }
   name(name: Name): void {
     const shared =
@@ -161,7 +161,7 @@ class DataWriter {
       this.bytes(name);
       return;
     }
-    this.bytes(name.subarray(0, shared.prefixBytes));
+    this.bytes(name, shared.prefixBytes);
     this.u16(0xc000 | (QUESTION_OFFSET + shared.at));
     this.#savedBytes += name.length - shared.prefixBytes - 2;
   }
@@ -176,7 +176,7 @@ class DataWriter {
     this.#bytes[at - 1] = length & 0xff;
   }
   finish(): EncodedRecord {
-    const bytes = Uint8Array.from(this.#bytes);
+    const bytes = new Uint8Array(this.#bytes);
     return { bytes, plainSizeBytes: bytes.length + this.#savedBytes };
   }
 }

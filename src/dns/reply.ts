@@ -138,7 +138,7 @@ export function subdomainOf(domain: Name, ...labels: readonly string[]): Name | 
   const front = encodeName(labels.join("."));
   if (front === undefined || front.length - 1 + domain.length > NAME_MAX_BYTES) return undefined;
   const name = new Uint8Array(front.length - 1 + domain.length);
-  name.set(front.subarray(0, -1));
+  name.set(front);
   name.set(domain, front.length - 1);
   return name;
 }

@@ -17,7 +17,13 @@ import {
   SERVICES,
 } from "../server/endpoints/random-commands.testkit.ts";
 import { endpointsUnderTest, register, uncachedDelegate } from "../server/endpoints/testkit.ts";
+import type { CompiledReply } from "./compile.ts";
 import { createHandler, type Handle } from "./handler.ts";
+import { encodeName } from "./names.ts";
+import { RECORD_TYPES } from "./records.ts";
+import { parseQuestion, Resolver } from "./resolver.ts";
+import { parseSettings } from "./settings.ts";
+import { createRandomInt } from "./shuffle.ts";
 import { query, showMessage, testConfig, testRecursors, type ShownMessage } from "./testkit.ts";
 
 /**
@@ -174,4 +180,28 @@ test("returns the same replies from the cache as a new handler", { tags: "extend
   );
   expect(answers).toBeGreaterThan(1000);
   expect(misses).toBeGreaterThan(1000);
+});
+
+test.each([10, 100])("encodes all of %i SRV records only for a repeated question", async (size) => {
+  const { apply, delegate, platform } = endpointsUnderTest();
+  for (let at = 0; at < size; at += 1) {
+    apply(register(`n${at}`, { service: { ID: "web", Service: "web" } }));
+  }
+  const settings = parseSettings(testConfig());
+  const resolver = new Resolver({
+    delegate,
+    clock: platform.clock,
+    memory: testMemory(2 ** 29),
+    randomInt: createRandomInt(platform.random),
+    recursors: { addressesOf: async () => [] },
+    report: () => {},
+  });
+  const name = encodeName("web.service.consul") ?? new Uint8Array();
+  const question = parseQuestion({ name, type: RECORD_TYPES.SRV.code }, false, settings);
+  const resolve = async () => (await resolver.resolve(question, settings, "", 3)) as CompiledReply;
+
+  expect((await resolve()).answers).toHaveLength(4);
+  const complete = await resolve();
+  expect(complete.answers).toHaveLength(size);
+  expect(await resolve()).toBe(complete);
 });

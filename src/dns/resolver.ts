@@ -62,12 +62,14 @@ import { UDP_PLAIN_ANSWERS_MAX } from "./truncate.ts";
 /** Maximum number of records for an instance whose address is a name, if the query has no EDNS. */
 const RESOLVED_RECORDS_PLAIN_MAX = 5;
 
+/** The estimated memory of an entry in the cache of replies, without its records. */
+const ENTRY_BYTES = 1024;
 /**
  * Estimates the memory of a reply in bytes. A record of about 32 bytes needs 16 times as many with
  * its objects.
  */
 const memoryOf = ({ total, additional }: CompiledReply): number =>
-  1024 + 16 * (total.sizeBytes + additional.sizeBytes);
+  16 * (total.sizeBytes + additional.sizeBytes);
 
 export interface ParsedQuestion {
   readonly name: Name;
@@ -123,6 +125,8 @@ interface Nesting {
   readonly delegate: Delegate;
   readonly names: ResolvedNames;
   readonly level: number;
+  /** See `ServiceQuestion`. */
+  readonly isRepeated?: boolean;
 }
 
 interface ReplyContext {
@@ -131,6 +135,7 @@ interface ReplyContext {
   readonly resolveName: ResolveName;
   /** Maximum number of SRV records in the reply. */
   readonly answerMax: number;
+  readonly isRepeated: boolean;
 }
 
 const NO_RESULT: CatalogResult = { kind: "none", value: undefined };
@@ -208,9 +213,10 @@ export class Resolver {
   readonly #datacenters: KnownDatacenters;
   /**
    * The compiled replies, by the catalog result from which they were built, and then by the
-   * question's `cacheKey`. They are valid for the settings in `#cacheSettings`.
+   * question's `cacheKey`. They are valid for the settings in `#cacheSettings`. A question whose
+   * reply could not be reused has the value undefined.
    */
-  #cache = new WeakMap<object, Map<string, CompiledReply>>();
+  #cache = new WeakMap<object, Map<string, CompiledReply | undefined>>();
   /** Approximate memory of all replies that were added to `#cache`. */
   #cachedBytes = 0;
   readonly #cacheBytes: number;
@@ -281,6 +287,7 @@ export class Resolver {
       delegate,
       names: new ResolvedNames(answerMax, () => this.#waitForStart?.(client)),
       level: 0,
+      isRepeated: cached?.has(question.cacheKey) === true,
     });
     if (built.reply === RECURSION_FAILED) return "recurse";
     if (isNegative(built.reply, this.#currentZone(settings, question.domain).zone)) {
@@ -289,12 +296,17 @@ export class Resolver {
     }
 
     const compiled = compileReply(built.reply, compressTo(question, settings));
-    if (built.reusable && value !== undefined && this.#cacheSettings === settings) {
-      const replies = cached ?? new Map<string, CompiledReply>();
-      this.#cache.set(value, replies.set(question.cacheKey, compiled));
-      this.#cachedBytes += memoryOf(compiled);
+    if (value !== undefined && this.#cacheSettings === settings) {
+      this.#addToCache(value, question.cacheKey, built.reusable ? compiled : undefined);
     }
     return compiled;
+  }
+
+  #addToCache(value: object, cacheKey: string, compiled: CompiledReply | undefined): void {
+    const replies = this.#cache.get(value) ?? new Map<string, CompiledReply | undefined>();
+    if (compiled === undefined && replies.has(cacheKey)) return;
+    this.#cache.set(value, replies.set(cacheKey, compiled));
+    this.#cachedBytes += ENTRY_BYTES + (compiled === undefined ? 0 : memoryOf(compiled));
   }
 
   #clearCache(): void {
@@ -401,6 +413,7 @@ export class Resolver {
     const {
       delegate,
       names: { answerMax },
+      isRepeated = false,
     } = nesting;
     try {
       return await this.#buildReply(parsed, result, settings, {
@@ -408,6 +421,7 @@ export class Resolver {
         delegate,
         resolveName,
         answerMax,
+        isRepeated,
       });
     } finally {
       waiting?.[Symbol.dispose]();
@@ -418,7 +432,7 @@ export class Resolver {
     parsed: ParsedQuestion,
     result: CatalogResult,
     settings: DnsSettings,
-    { zone, delegate, resolveName, answerMax }: ReplyContext,
+    { zone, delegate, resolveName, answerMax, isRepeated }: ReplyContext,
   ): Promise<BuiltReply> {
     const { name, type, lookup } = parsed;
     const { config } = settings;
@@ -431,7 +445,7 @@ export class Resolver {
         const nodes = result.kind === "service" ? (result.value?.Nodes ?? []) : [];
         const { service, port, datacenter } = lookup;
         const asked = { name, type, service, port, datacenter };
-        const question = { ...asked, zone, config, resolvedRecordsMax, answerMax };
+        const question = { ...asked, zone, config, resolvedRecordsMax, answerMax, isRepeated };
         return serviceReply(nodes, question, resolveName, this.#randomInt);
       }
       case "virtual": {

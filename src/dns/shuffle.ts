@@ -45,6 +45,6 @@ export function shuffleStep(order: Uint32Array, i: number, randomInt: RandomInt)
 
 /** Returns the items in random order. */
 export function shuffled<T>(items: readonly T[], randomInt: RandomInt): T[] {
-  const order = Uint32Array.from(items.keys());
-  return items.flatMap((_, i) => items[shuffleStep(order, i, randomInt)] ?? []);
+  const order = new Uint32Array(items.length).map((_, i) => i);
+  return items.map((_, i) => items[shuffleStep(order, i, randomInt)] as T);
 }

@@ -74,10 +74,15 @@ export function ipVersion(text: string): 0 | 4 | 6 {
 }
 
 function parseIpv4(text: string): IpBytes | undefined {
-  const parts = text.split(".");
-  if (parts.length !== 4 || !parts.every((part) => /^\d{1,3}$/.test(part))) return undefined;
-  const bytes = parts.map(Number);
-  return bytes.every((byte) => byte <= 255) ? Uint8Array.from(bytes) : undefined;
+  const parts = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(text);
+  if (parts === null) return undefined;
+  const ip = new Uint8Array(4);
+  for (let at = 0; at < ip.length; at++) {
+    const byte = Number(parts[at + 1]);
+    if (byte > 255) return undefined;
+    ip[at] = byte;
+  }
+  return ip;
 }
 
 function parseIpv6(text: string): Uint8Array | undefined {

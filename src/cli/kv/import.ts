@@ -1,28 +1,35 @@
 /** `rollcall kv import`: writes the entries that `rollcall kv export` printed. */
+import { ApiError } from "../../api/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
 import { int, jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
-import { createApiClient } from "../api/api-client.ts";
+import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, readData, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
 import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { putKey } from "../api/kv-api.ts";
+import { runKeyOperations, type KeyOperation } from "../api/kv-transaction.ts";
 
 const Entry = struct("Entry", { key: text(), flags: uint64(), value: text(), expires_at: int() });
 type Entry = Static<typeof Entry>;
 const decodeEntries = jsonDecoder(list(Entry), { unknown: "ignore" });
+
+/** The number of operations in a transaction that all versions of Consul accept. */
+const BATCH_ENTRIES = 64;
+/** A size that stays below the default of `limits.txn_max_req_len`. */
+const BATCH_MAX_CHARS = 400_000;
 
 export const kvImport: Command = {
   name: "kv import",
   usage: `
 Usage: rollcall kv import [DATA]
 
-  Imports the output of "rollcall kv export", one entry at a time. The import
-  stops at the first error and doesn't roll back earlier entries. Keys that
-  aren't in DATA are left unchanged. Expiring keys keep their expiry time, and
-  are skipped if it has passed.
+  Imports the output of "rollcall kv export", in order. The import stops at the
+  first error and doesn't roll back earlier entries. Keys that aren't in DATA
+  are left unchanged. Expiring keys keep their expiry time, and are skipped if
+  it has passed.
 
       $ rollcall kv import @app.json
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,
@@ -43,24 +50,74 @@ Usage: rollcall kv import [DATA]
     using api = await createApiClient(context);
     const prefix = flags.text("prefix").replace(/\/+$/, "");
     using progress = new Progress(context, "Importing");
-    for (const [at, entry] of entries.entries()) {
-      progress.set(`Importing key ${at + 1} of ${entries.length}`);
-      const bytes = decodeValue(entry.key, entry.value);
-      const key = prefix === "" ? entry.key : `${prefix}/${entry.key}`;
-      const { expires_at: expiresAt } = entry;
-      if (expiresAt !== 0 && expiresAt <= context.platform.clock.wallMs()) {
-        progress.print(`Expired: ${key}\n`);
+    const all = entries.map((one) =>
+      prefix === "" ? one : { ...one, key: `${prefix}/${one.key}` },
+    );
+    for (let at = 0; at < all.length; at += BATCH_ENTRIES) {
+      const batch = all.slice(at, at + BATCH_ENTRIES);
+      progress.set(`Importing key ${at + 1} of ${all.length}`);
+      if (all.length > BATCH_ENTRIES && (await writeTogether(api, batch))) {
+        progress.print(batch.map(({ key }) => `Imported: ${key}\n`).join(""));
         continue;
       }
-      await prefixErrors(
-        `Error! Failed writing data for key ${key}`,
-        putKey(api, key, bytes, { flags: entry.flags, expiresAt }),
-      );
-      progress.print(`Imported: ${key}\n`);
+      for (const [i, { key, value, flags, expires_at: expiresAt }] of batch.entries()) {
+        progress.set(`Importing key ${at + i + 1} of ${all.length}`);
+        const bytes = decodeValue(entries[at + i]?.key ?? key, value);
+        if (expiresAt !== 0 && expiresAt <= context.platform.clock.wallMs()) {
+          progress.print(`Expired: ${key}\n`);
+          continue;
+        }
+        await prefixErrors(
+          `Error! Failed writing data for key ${key}`,
+          putKey(api, key, bytes, { flags, expiresAt }),
+        );
+        progress.print(`Imported: ${key}\n`);
+      }
     }
     return 0;
   },
 };
+
+/**
+ * Writes entries in one transaction, which needs one write to the servers' disks.
+ *
+ * @returns false if nothing was written. The caller then writes the entries one by one, so that the
+ *   import stops exactly at an entry that is refused.
+ * @throws {Failure} if the transaction may have taken effect
+ */
+async function writeTogether(api: ApiClient, batch: readonly Entry[]): Promise<boolean> {
+  const sizeChars = batch.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  if (sizeChars > BATCH_MAX_CHARS || !batch.every(isPlain)) return false;
+  let operations: readonly KeyOperation[];
+  try {
+    operations = batch.map(({ key: Key, value, flags: Flags }) => ({
+      Verb: "set",
+      Key,
+      Value: value === "" ? null : decodeBase64(value),
+      Flags,
+    }));
+  } catch (error) {
+    if (error instanceof RollcallError) return false;
+    throw error;
+  }
+
+  const writing = runKeyOperations(api, operations).then(
+    ({ failed }) => failed.length === 0,
+    (error: unknown) => {
+      if (error instanceof ApiError && error.outcome !== "unknown") return false;
+      throw error;
+    },
+  );
+  const keys = `${batch[0]?.key} to ${batch.at(-1)?.key}`;
+  return prefixErrors(`Error! Failed writing data for keys ${keys}`, writing);
+}
+
+/**
+ * Whether a transaction treats an entry as a single write does. That write refuses a key with a
+ * leading slash or an unprintable character.
+ */
+const isPlain = ({ key, expires_at }: Entry): boolean =>
+  expires_at === 0 && /^(?!\/)[\p{L}\p{M}\p{N}\p{P}\p{S} ]+$/u.test(key);
 
 function decodeValue(key: string, value: string): Uint8Array {
   try {

@@ -209,7 +209,7 @@ export class Metrics implements Meter {
     const total = this.#snapshotOf(this.#sinceStart);
     const samples = total.samples.map((sample) => ({
       ...sample,
-      values: [...(last?.samples.valuesOf(sample) ?? []), ...current.samples.valuesOf(sample)],
+      values: (last?.samples.valuesOf(sample) ?? []).concat(current.samples.valuesOf(sample)),
     }));
     return {
       ...total,
@@ -265,19 +265,20 @@ export class Metrics implements Meter {
   }
 
   #gauges(): Gauge[] {
+    const published: Gauge[] = [];
     // One gauge can have thousands of label sets, so each name is published and sorted only once.
-    return [...groupBy(this.#readGauges(), ({ name }) => name)]
-      .flatMap(([internalName, gauges]) => {
-        const name = this.#gaugeName(internalName);
-        return name === undefined ? [] : { name, gauges };
-      })
-      .toSorted(byName)
-      .flatMap(({ name, gauges }) => gauges.map((gauge) => ({ ...gauge, name })));
+    const groups = groupBy(this.#readGauges(), ({ name }) => name);
+    for (const internalName of [...groups.keys()].sort()) {
+      const name = this.#gaugeName(internalName);
+      if (name === undefined) continue;
+      for (const gauge of groups.get(internalName) ?? []) published.push({ ...gauge, name });
+    }
+    return published;
   }
 
   #gaugeName(internalName: string): string | undefined {
     const { prefix, gaugeHost, allows } = this.#naming;
-    const name = [prefix, gaugeHost, internalName].filter((part) => part !== "").join(".");
+    const name = `${prefix && `${prefix}.`}${gaugeHost && `${gaugeHost}.`}${internalName}`;
     return allows(name) ? name : undefined;
   }
 

@@ -99,18 +99,20 @@ function valueSeries(type: string, metric: string, values: readonly Omit<Gauge, 
 }
 
 function summaryLines({ name, labels, count, sum, values }: SampleAggregate): string {
-  const sorted = values.toSorted((a, b) => a - b);
+  // A typed array sorts without a call for each comparison.
+  const sorted = new Float64Array(values).sort();
   const prom = promName(name);
-  const quantiles = QUANTILES.map((quantile) => {
-    const all = labelText([...labels, ["quantile", String(quantile)]]);
-    return `${prom}${all} ${numberText(quantileOf(sorted, quantile))}\n`;
-  });
   const own = labelText(labels);
-  return `${quantiles.join("")}${prom}_sum${own} ${numberText(sum)}\n${prom}_count${own} ${count}\n`;
+  const start = own === "" ? `${prom}{` : `${prom}${own.slice(0, -1)},`;
+  let text = "";
+  for (const quantile of QUANTILES) {
+    text += `${start}quantile="${quantile}"} ${numberText(quantileOf(sorted, quantile))}\n`;
+  }
+  return `${text}${prom}_sum${own} ${numberText(sum)}\n${prom}_count${own} ${count}\n`;
 }
 
 /** Returns a quantile of sorted values, or NaN if there are none. */
-function quantileOf(sorted: readonly number[], quantile: number): number {
+function quantileOf(sorted: Float64Array, quantile: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))] ?? NaN;
 }
 

@@ -72,9 +72,16 @@ function usage(): HostUsage {
   return {
     kernelVersion: release(),
     kernelArch: machine(),
-    memoryTotalBytes: totalmem(),
-    memoryFreeBytes: freemem(),
-    cpus: cpus().map(({ model, speed }) => ({ model, mhz: speed })),
+    // These read several files of the kernel, and each report of the metrics calls this function.
+    get memoryTotalBytes() {
+      return totalmem();
+    },
+    get memoryFreeBytes() {
+      return freemem();
+    },
+    get cpus() {
+      return cpus().map(({ model, speed }) => ({ model, mhz: speed }));
+    },
     heapUsedBytes: heapUsed,
     residentBytes: rss,
     processorS: cpuMs() / 1000,

@@ -287,6 +287,7 @@ function normalize(value: unknown): unknown {
   return isSource(value) && normalized.Node === undefined ? {} : normalized;
 }
 const EXTRA = new Set([
+  "IsBrief",
   "StatusKept",
   "Excluded",
   "DataOrigin",

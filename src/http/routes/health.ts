@@ -168,6 +168,7 @@ async function listInstances(request: HttpRequest, method: InstancesMethod): Pro
     MergeCentralConfig: request.query.has("merge-central-config"),
     NodeMetaFilters: nodeMetaFilters(request),
     Status: requestedStatus(request),
+    ...(query.has("explain") && ({ IsExplained: true } as const)),
   };
   // `?passing` alone never fails open, because deployments use it to wait for healthy instances.
   const mayFailOpen = isForDns(request) || isSet(request, "fail-open");

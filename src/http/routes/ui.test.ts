@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { runSteps } from "../../collections/index.ts";
 import { overviewOf } from "../../model/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
-import { aCheck, aNode, aService, META, startTestServer } from "../testkit.ts";
+import { aCheck, META, startTestServer } from "../testkit.ts";
 
 test.each([
   ["/v1/internal/ui/node/", 400, "Missing node name"],
@@ -17,13 +17,22 @@ test.each([
 });
 
 test("counts healthy and unhealthy nodes, instances and checks", async () => {
-  const check = (Status: string, ServiceID: string) => ({ ...aCheck, Status, ServiceID });
-  const info = { ...aNode, Services: [aService], Checks: [check("passing", "")] };
-  const Dump = [info, { ...info, Checks: [check("warning", ""), check("critical", "web1")] }];
+  const check = (Node: string, Status: string, ServiceID = "") => ({
+    ...aCheck,
+    Node,
+    Status,
+    ServiceID,
+  });
+  const catalog = {
+    nodeCount: 2,
+    groups: [{ name: "web", kind: "", count: 2 }],
+    serviceOf: () => "web",
+    checks: [check("a", "passing"), check("b", "warning"), check("B", "critical", "web1")],
+  };
   await using server = await startTestServer({
     platform: simPlatform({ seed: 1 }),
     handlers: {
-      "Internal.CatalogOverview": () => ({ value: runSteps(overviewOf(Dump)), meta: META }),
+      "Internal.CatalogOverview": () => ({ value: runSteps(overviewOf(catalog)), meta: META }),
     },
   });
   const { body } = await server.send({ path: "/v1/internal/ui/catalog-overview" });

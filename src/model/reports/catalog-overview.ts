@@ -2,9 +2,11 @@
  * How many nodes, service instances and checks are healthy. A node or an instance counts with the
  * worst status of its own checks.
  */
-import { getOrCreate, sortInSteps, type Steps } from "../../collections/index.ts";
-import type { HealthCheck, NodeInfo } from "../catalog/catalog.ts";
+import { forEachInSteps, getOrCreate, sortInSteps, type Steps } from "../../collections/index.ts";
+import type { HealthCheck } from "../catalog/catalog.ts";
+import { foldCase } from "../catalog/fold-case.ts";
 import { int, list, omitEmpty, struct, text, type Static } from "../schema/schema.ts";
+import type { InstanceGroup } from "./usage.ts";
 
 const HealthSummary = struct("HealthSummary", {
   Name: omitEmpty(
@@ -35,18 +37,44 @@ export type CatalogOverview = Static<typeof CatalogOverview>;
 
 type Counts = Map<string, { -readonly [K in keyof HealthSummary]: HealthSummary[K] }>;
 
-/** Counts the nodes with their instances and checks. Each node is one step. */
-export function* overviewOf(nodes: readonly NodeInfo[]): Steps<CatalogOverview> {
+interface Catalog {
+  readonly nodeCount: number;
+  readonly groups: readonly InstanceGroup[];
+  readonly checks: readonly HealthCheck[];
+  /** Returns the name of the service that has this instance. */
+  readonly serviceOf: (node: string, id: string) => string | undefined;
+}
+
+/**
+ * Counts the records of a catalog. All nodes and instances count as passing at first, so that only
+ * those with a failing check must be read.
+ */
+export function* overviewOf(catalog: Catalog): Steps<CatalogOverview> {
   const ofNodes: Counts = new Map();
   const ofServices: Counts = new Map();
   const ofChecks: Counts = new Map();
-  for (const { Services, Checks } of nodes) {
-    const worst = worstByService(Checks);
-    count(ofNodes, "", worst.get(""));
-    for (const { Service, ID } of Services ?? []) count(ofServices, Service, worst.get(ID));
-    for (const { Name, Status } of Checks ?? []) count(ofChecks, Name, Status);
-    yield;
-  }
+  if (catalog.nodeCount > 0) add(ofNodes, "", "passing", catalog.nodeCount);
+  yield* forEachInSteps(catalog.groups, ({ name, count }) =>
+    add(ofServices, name, "passing", count),
+  );
+
+  /** The worst check of each failing node or instance. */
+  const worst = new Map<string, HealthCheck>();
+  yield* forEachInSteps(catalog.checks, (check) => {
+    const { Node, ServiceID, Name, Status } = check;
+    add(ofChecks, Name, Status, 1);
+    if (Status !== "warning" && Status !== "critical") return;
+    const owner = JSON.stringify([foldCase(Node), foldCase(ServiceID)]);
+    if (Status === "critical" || !worst.has(owner)) worst.set(owner, check);
+  });
+  yield* forEachInSteps(worst.values(), ({ Node, ServiceID, Status }) => {
+    const name = ServiceID === "" ? "" : catalog.serviceOf(Node, ServiceID);
+    if (name === undefined) return;
+    const counts = ServiceID === "" ? ofNodes : ofServices;
+    add(counts, name, "passing", -1);
+    add(counts, name, Status, 1);
+  });
+
   return {
     Nodes: [...ofNodes.values()],
     Services: yield* sortInSteps(ofServices.values(), compareNames),
@@ -56,28 +84,12 @@ export function* overviewOf(nodes: readonly NodeInfo[]): Steps<CatalogOverview> 
 
 const compareNames = (a: HealthSummary, b: HealthSummary): number => (a.Name < b.Name ? -1 : 1);
 
-const WORST_LAST = ["passing", "warning", "critical"];
+const emptySummary = (Name: string) => ({ Name, Total: 0, Passing: 0, Warning: 0, Critical: 0 });
 
-/** Returns the worst status by the ID of the service; "" for the node. */
-function worstByService(checks: readonly HealthCheck[] | null): ReadonlyMap<string, string> {
-  const worst = new Map<string, string>();
-  for (const { ServiceID, Status } of checks ?? []) {
-    const known = worst.get(ServiceID) ?? "passing";
-    if (WORST_LAST.indexOf(Status) > WORST_LAST.indexOf(known)) worst.set(ServiceID, Status);
-  }
-  return worst;
-}
-
-function count(counts: Counts, name: string, status = "passing"): void {
-  const summary = getOrCreate(counts, name, (Name) => ({
-    Name,
-    Total: 0,
-    Passing: 0,
-    Warning: 0,
-    Critical: 0,
-  }));
-  summary.Total += 1;
-  if (status === "passing") summary.Passing += 1;
-  if (status === "warning") summary.Warning += 1;
-  if (status === "critical") summary.Critical += 1;
+function add(counts: Counts, name: string, status: string, count: number): void {
+  const summary = getOrCreate(counts, name, emptySummary);
+  summary.Total += count;
+  if (status === "passing") summary.Passing += count;
+  if (status === "warning") summary.Warning += count;
+  if (status === "critical") summary.Critical += count;
 }

@@ -48,16 +48,19 @@ test.each<[title: string, args: Partial<HealthServiceQuery>, reasons: Reason[]]>
     _node_maintenance: "critical",
   };
   const instance = instanceOn("a", checks, { Tags: ["v1"] });
-  expect(selectInstances([instance], { ...WEB_QUERY, ...args }, () => !args.Filter)).toEqual({
-    Nodes: [],
-    Excluded: [{ Node: "a", ServiceID: "web-1", Reasons }],
-  });
+  const select = (more: Partial<HealthServiceQuery>) =>
+    selectInstances([instance], { ...WEB_QUERY, ...args, ...more }, () => !args.Filter);
+  const Excluded = [{ Node: "a", ServiceID: "web-1", Reasons }];
+  expect(select({ IsExplained: true })).toEqual({ Nodes: [], Excluded });
+  // Failing open needs the instances that only their checks exclude.
+  expect(select({})).toEqual({ Nodes: [], Excluded: args.Status ? Excluded : [] });
 });
 
 test("returns failing instances for any status, and names the service of an excluded proxy", () => {
   const failing = instanceOn("a", { http: "critical" });
   const proxy = instanceOn("b", {}, { Service: "web-proxy" });
-  expect(selectInstances([failing, proxy], WEB_QUERY, (one) => one === failing)).toMatchObject({
+  const args = { ...WEB_QUERY, IsExplained: true } as const;
+  expect(selectInstances([failing, proxy], args, (one) => one === failing)).toMatchObject({
     Nodes: [failing],
     Excluded: [{ Node: "b", Service: "web-proxy" }],
   });

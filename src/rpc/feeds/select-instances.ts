@@ -25,11 +25,11 @@ export function* selectInstancesInSteps(
   args: HealthServiceQuery,
   matches: (instance: CheckServiceNode) => boolean,
 ): Steps<Instances> {
-  const reasonsAgainst = exclusionRule(args, matches);
   const Nodes: CheckServiceNode[] = [];
   const Excluded: ExcludedInstance[] = [];
   yield* forEachInSteps(instances, (instance) => {
-    const Reasons = reasonsAgainst(instance);
+    const Reasons = reasonsAgainst(instance, args, matches);
+    if (Reasons === undefined) return;
     if (Reasons.length === 0) Nodes.push(instance);
     else {
       const { ID: ServiceID, Service } = instance.Service;
@@ -61,26 +61,31 @@ export function selectsByContent(args: object): boolean {
 }
 
 /**
- * Returns a function that lists the reasons to exclude an instance; none if it is in the result.
+ * Lists the reasons to exclude an instance; none if it is in the result.
+ *
+ * @returns undefined for an instance that the result does not mention at all
  */
-function exclusionRule(
+function reasonsAgainst(
+  instance: CheckServiceNode,
   args: HealthServiceQuery,
   matches: (instance: CheckServiceNode) => boolean,
-): (instance: CheckServiceNode) => Reason[] {
-  return (instance) => {
-    const reasons: Reason[] = [];
-    const Tag = missingTag(instance.Service.Tags, args.ServiceTags);
-    if (Tag !== undefined) reasons.push({ Kind: "tag", Tag: shorten(Tag) });
-    const meta = missingMeta(instance.Node.Meta, args.NodeMetaFilters);
-    if (meta !== undefined) {
-      reasons.push({ Kind: "node-meta", Key: shorten(meta[0]), Value: shorten(meta[1]) });
-    }
-    if (!matches(instance)) reasons.push({ Kind: "filter", Filter: shorten(args.Filter) });
-    for (const check of instance.Checks ?? []) {
-      if (isExcludedBy(args.Status, check.Status)) reasons.push(reasonOf(check));
-    }
-    return reasons;
-  };
+): Reason[] | undefined {
+  const Tag = missingTag(instance.Service.Tags, args.ServiceTags);
+  const meta = missingMeta(instance.Node.Meta, args.NodeMetaFilters);
+  if (!args.IsExplained && (Tag !== undefined || meta !== undefined)) return undefined;
+  const isMatch = matches(instance);
+  if (!args.IsExplained && !isMatch) return undefined;
+
+  const reasons: Reason[] = [];
+  if (Tag !== undefined) reasons.push({ Kind: "tag", Tag: shorten(Tag) });
+  if (meta !== undefined) {
+    reasons.push({ Kind: "node-meta", Key: shorten(meta[0]), Value: shorten(meta[1]) });
+  }
+  if (!isMatch) reasons.push({ Kind: "filter", Filter: shorten(args.Filter) });
+  for (const check of instance.Checks ?? []) {
+    if (isExcludedBy(args.Status, check.Status)) reasons.push(reasonOf(check));
+  }
+  return reasons;
 }
 
 /** The reasons of each excluded instance repeat arguments of the request. */
@@ -115,6 +120,7 @@ const pairsOf = oncePer((wanted: Metadata) => entriesOf(wanted));
 const tagsOf = oncePer(
   (wanted: readonly string[]) => new Map(wanted.map((tag) => [foldCase(tag), tag])),
 );
+const firstTagOf = oncePer(([tag = ""]: readonly string[]) => foldCase(tag));
 
 type Pair = readonly [key: string, value: string];
 
@@ -128,17 +134,21 @@ const identityOf = oncePer((_wanted: Metadata) => ({}));
  * node is cached, because thousands of blocking queries can each have a filter.
  */
 const lastComparisons = new WeakMap<Metadata, Readonly<{ filter: object; missingAt: number }>>();
+/** The number of pairs up to which a comparison is faster than its cache. */
+const UNCACHED_PAIRS_MAX = 4;
+
+const lacks = (meta: Metadata, [key, value]: Pair): boolean =>
+  meta[key] !== value || !Object.hasOwn(meta, key);
 
 /** Returns the first wanted pair that the metadata does not contain. */
 export function missingMeta(meta: Metadata | null, wanted: Metadata): Pair | undefined {
   const pairs = pairsOf(wanted);
   if (meta === null || pairs.length === 0) return pairs[0];
+  if (pairs.length <= UNCACHED_PAIRS_MAX) return pairs.find((pair) => lacks(meta, pair));
   const filter = identityOf(wanted);
   let last = lastComparisons.get(meta);
   if (last?.filter !== filter) {
-    const missingAt = pairs.findIndex(
-      ([key, value]) => !Object.hasOwn(meta, key) || meta[key] !== value,
-    );
+    const missingAt = pairs.findIndex((pair) => lacks(meta, pair));
     lastComparisons.set(meta, (last = { filter, missingAt }));
   }
   return last.missingAt === -1 ? undefined : pairs[last.missingAt];
@@ -150,6 +160,11 @@ export function missingTag(
   wanted: readonly string[],
 ): string | undefined {
   if (wanted.length === 0) return undefined;
+  // Most queries have one tag, and a set for each instance would take most of their time.
+  if (wanted.length === 1) {
+    const tag = firstTagOf(wanted);
+    return tags?.some((one) => foldCase(one) === tag) ? undefined : wanted[0];
+  }
   const present = new Set((tags ?? []).map(foldCase));
   for (const [tag, given] of tagsOf(wanted)) if (!present.has(tag)) return given;
   return undefined;

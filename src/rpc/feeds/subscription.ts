@@ -247,8 +247,8 @@ export class Subscription {
 
 /** Returns the arguments that select instances from a list, as JSON. */
 export function selectionKeyOf(args: HealthServiceQuery): string {
-  const { Status, ServiceTags, NodeMetaFilters, Filter } = args;
-  return JSON.stringify({ Status, ServiceTags, NodeMetaFilters, Filter });
+  const { Status, ServiceTags, NodeMetaFilters, Filter, IsExplained } = args;
+  return JSON.stringify({ Status, ServiceTags, NodeMetaFilters, Filter, IsExplained });
 }
 
 /** Selects instances, and caches the result. Returns undefined if the filter fails. */

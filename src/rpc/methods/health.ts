@@ -46,6 +46,11 @@ export interface HealthServiceQuery extends ServiceQuery {
    * "passing" is that of `?passing`.
    */
   readonly Status: "any" | "not-critical" | "passing";
+  /**
+   * Whether `Excluded` also lists the instances that the tags, the node metadata or the filter do
+   * not select. Without them, a small selection from a large service has a small result.
+   */
+  readonly IsExplained?: true;
 }
 /** A reason why an instance is not in the result. An instance may have several. */
 export type Reason =
@@ -68,7 +73,7 @@ export interface ExcludedInstance {
 }
 export interface Instances {
   readonly Nodes: readonly CheckServiceNode[];
-  /** The service's other instances, with the reasons why they are not in `Nodes`. */
+  /** The instances that are not in `Nodes`, with the reasons. See `IsExplained`. */
   readonly Excluded: readonly ExcludedInstance[];
   /**
    * Whether `Nodes` has failing instances, because none is healthy. Only agents set it
@@ -83,6 +88,8 @@ export interface Checks {
 const INSTANCE_QUERY = {
   ...SERVICE_QUERY,
   Status: extension(text<HealthServiceQuery["Status"] | "">()),
+  /** The opposite of `IsExplained`. Agents of 3.0.0 omit this field, and expect all instances. */
+  IsBrief: extension(bool()),
 };
 type WireInstanceQuery = WireQuery & Values<typeof INSTANCE_QUERY>;
 
@@ -93,10 +100,12 @@ const instanceArgs = (kind: "service" | "connect" | "ingress") =>
       Connect: kind === "connect",
       Ingress: kind === "ingress",
       Status: args.Status,
+      IsBrief: args.IsExplained !== true,
     }),
     fromWire: (wire) => ({
       ...toServiceQuery(wire),
       Status: wire.Status === "" ? "any" : wire.Status,
+      ...(wire.Status !== "" && !wire.IsBrief && { IsExplained: true }),
     }),
   });
 

@@ -20,6 +20,7 @@ import {
   type ServiceNode,
 } from "../../model/index.ts";
 import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
+import type { ServiceRecord } from "../state/index.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
 import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
@@ -72,11 +73,11 @@ export const filterNodes = (
 export function* readableInstances(
   caller: ResolvedToken,
   service: string,
-  instances: readonly CheckServiceNode[],
-): Steps<readonly CheckServiceNode[]> {
+  instances: readonly ServiceRecord[],
+): Steps<readonly ServiceRecord[]> {
   if (canReadServiceOnAllNodes(caller.authorizer, service)) return instances;
   return yield* filterInSteps(instances, ({ Node, Service }) =>
-    canReadInstance(caller, Node.Node, Service.Service),
+    canReadInstance(caller, Node, Service.Service),
   );
 }
 

@@ -31,6 +31,9 @@ export const roleLookup = (acl: AclView): RecordLookup<AclRole> => ({
   byName: (name) => acl.roleByName(name),
 });
 
+export const hasLink = (links: readonly AclLink[] | null, id: string): boolean =>
+  links?.some(({ ID }) => ID === id) === true;
+
 /**
  * Replaces names by IDs, and omits duplicates.
  *

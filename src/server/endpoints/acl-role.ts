@@ -2,7 +2,14 @@
 import { roleHash } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { findUpdated, newId, missingRecord, requireLookupId } from "./acl-id.ts";
-import { checkedIdentities, findAll, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
+import {
+  checkedIdentities,
+  findAll,
+  hasLink,
+  policyLookup,
+  resolveLinks,
+  roleLookup,
+} from "./acl-links.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 
@@ -24,9 +31,7 @@ export const aclRoleHandlers: Omit<Handlers<"ACL.Role">, "ACL.RoleResolve"> = {
   "ACL.RoleList": queryHandler(({ Policy }) => ({
     cacheKey: cacheKeyOf("ACL.RoleList", Policy),
     evaluate: ({ acl }) => ({
-      Roles: acl
-        .roles()
-        .filter(({ Policies }) => Policy === "" || Policies?.some(({ ID }) => ID === Policy)),
+      Roles: acl.roles(({ Policies }) => Policy === "" || hasLink(Policies, Policy)),
     }),
     ...ROLE_RESULT,
   })),

@@ -13,7 +13,7 @@ import {
 import { digestOfLinks, type TokenListQuery, type TokenQuery } from "../../rpc/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { missingRecord, requireLookupId } from "./acl-id.ts";
-import { findAll } from "./acl-links.ts";
+import { findAll, hasLink } from "./acl-links.ts";
 import { requireDeletable, tokenToWrite } from "./acl-token-write.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { markSecrets, markWriterOf } from "./deleted-secrets.ts";
@@ -61,13 +61,10 @@ const listTokens = queryHandler((args: TokenListQuery) => {
   const scope = `${IncludeGlobal} ${IncludeLocal}`;
   return {
     cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod, ServiceName),
-    evaluate: ({ acl }) => ({ Tokens: acl.tokens().filter(isListed).map(stubOf) }),
+    evaluate: ({ acl }) => ({ Tokens: acl.tokens(isListed).map(stubOf) }),
     ...TOKEN_RESULT,
   };
 });
-
-const hasLink = (links: AclToken["Policies"], id: string): boolean =>
-  links?.some(({ ID }) => ID === id) === true;
 
 function stubOf(token: AclToken): AclTokenListStub {
   return {

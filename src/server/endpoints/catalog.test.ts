@@ -223,6 +223,7 @@ test("the reasons of excluded instances repeat only the start of a long argument
     query({
       ServiceName: "web",
       Status: "any" as const,
+      IsExplained: true as const,
       ServiceTags: [long],
       NodeMetaFilters: { [long]: long },
       Filter: `Service.ID == "${long}"`,

@@ -22,7 +22,7 @@ import {
   type ServiceNode,
   type Command,
 } from "../../model/index.ts";
-import { missingMeta, missingTag, type ServiceQuery } from "../../rpc/index.ts";
+import { missingMeta, type ServiceQuery } from "../../rpc/index.ts";
 import {
   indexRow,
   respellCheckCommands,
@@ -48,6 +48,7 @@ import {
   readableFilter,
   selectComparableNodes,
   selectReadableNodes,
+  selectRecords,
   sortByDistance,
   withNonNullTags,
   type ListSelection,
@@ -194,10 +195,10 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       watchedTable: hasMetaFilter || Filter !== "" ? undefined : "services",
       *evaluate(view) {
         if (!hasMetaFilter && Filter === "") return { Services: view.tagsByService() };
-        const nodes = hasMetaFilter
-          ? yield* nodesWithMeta(view, NodeMetaFilters, selectReadableNodes(reader))
-          : undefined;
-        const instances = yield* filterInSteps(view.services(), isReadable);
+        const onNodes = hasMetaFilter
+          ? yield* instancesByNodeMeta(view, NodeMetaFilters, selectReadableNodes(reader))
+          : view.services();
+        const instances = yield* filterInSteps(onNodes, isReadable);
         const found =
           Filter === ""
             ? instances
@@ -205,7 +206,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
                 const node = view.nodeOf(record);
                 return node !== undefined && matches(serviceNode(node, record.Service));
               });
-        return { Services: yield* tagsByService(found, nodes) };
+        return { Services: yield* tagsByService(found) };
       },
       index: (indexes) =>
         indexes.index(
@@ -328,25 +329,28 @@ function checksWithDefaults({ Node, Check, Checks }: RegisterRequest): readonly 
   }));
 }
 
-function* nodesWithMeta(
+function* instancesByNodeMeta(
   view: ReadView,
   wanted: Readonly<Record<string, string>>,
   readable: NodeSet,
-): Steps<Set<string>> {
+): Steps<ServiceRecord[]> {
   const nodes = yield* filterInSteps(
     view.nodes(),
     (node) => readable.has(node.Node) && missingMeta(node.Meta, wanted) === undefined,
   );
-  return new Set(nodes.map((node) => node.Node));
+  // The index covers all instances, and blocking queries return when it rises.
+  view.table("services");
+  const found: ServiceRecord[] = [];
+  for (const { Node } of nodes) {
+    yield* forEachInSteps(view.servicesOfNode(Node), (record) => found.push(record));
+    yield;
+  }
+  return found;
 }
 
-function* tagsByService(
-  instances: readonly ServiceRecord[],
-  nodes: ReadonlySet<string> | undefined,
-): Steps<Record<string, string[]>> {
+function* tagsByService(instances: readonly ServiceRecord[]): Steps<Record<string, string[]>> {
   const tags = new Map<string, Set<string>>();
-  yield* forEachInSteps(instances, ({ Node, Service }) => {
-    if (nodes !== undefined && !nodes.has(Node)) return;
+  yield* forEachInSteps(instances, ({ Service }) => {
     const distinct = tags.get(Service.Service) ?? new Set();
     tags.set(Service.Service, distinct);
     for (const tag of Service.Tags ?? []) distinct.add(tag);
@@ -479,15 +483,13 @@ function* listInstances(
   args: ServiceQuery,
   { caller, nodes, matches }: ListSelection<ServiceNode>,
 ): Steps<{ readonly ServiceNodes: readonly ServiceNode[] }> {
-  const { ServiceTags, NodeMetaFilters } = args;
-  const records = yield* withCentralConfig(view, args, caller, stored);
+  const selected = yield* selectRecords(view, stored, args, nodes);
+  const records = yield* withCentralConfig(view, args, caller, selected);
   const found: ServiceNode[] = [];
   yield* forEachInSteps(records, (record) => {
-    const { Node, Service } = record;
-    if (!nodes.has(Node) || missingTag(Service.Tags, ServiceTags) !== undefined) return;
     const node = view.nodeOf(record);
-    if (node === undefined || missingMeta(node.Meta, NodeMetaFilters)) return;
-    const instance = serviceNode(node, Service);
+    if (node === undefined) return;
+    const instance = serviceNode(node, record.Service);
     if (matches(instance)) found.push(instance);
   });
   return {

@@ -1,6 +1,6 @@
 /** Health: lists checks, and instances by their checks. */
 import type { ResolvedToken } from "../../acl/index.ts";
-import { filterInSteps, forEachInSteps, type Steps } from "../../collections/index.ts";
+import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import {
   CheckServiceNode as CheckServiceNodeSchema,
   HealthCheck as HealthCheckSchema,
@@ -39,6 +39,7 @@ import {
   nearNodeOf,
   readableFilter,
   selectComparableNodes,
+  selectRecords,
   sortByDistance,
   withNonNullServiceTags,
   type ListSelection,
@@ -160,7 +161,7 @@ function instancesQuery(
       method,
       nodes.cacheKey,
       args.ServiceName,
-      args.Status,
+      args.IsExplained ? `${args.Status} explained` : args.Status,
       JSON.stringify(args.ServiceTags),
       metaCacheKey(args.NodeMetaFilters),
       filterKey,
@@ -234,10 +235,10 @@ function* listInstances(
     join,
   }: ListSelection<CheckServiceNode> & { readonly join: typeof joinInstances },
 ): Steps<Instances> {
+  const wanted = args.IsExplained ? { NodeMetaFilters: {} } : args;
+  const selected = yield* selectRecords(view, stored, wanted, nodes);
   // The records are not copied: feeds compare them by identity.
-  const records = yield* withCentralConfig(view, args, caller, stored);
-  const comparable = yield* filterInSteps(records, ({ Node }) => nodes.has(Node));
-  const joined = yield* join(view, comparable);
+  const joined = yield* join(view, yield* withCentralConfig(view, args, caller, selected));
   const { Nodes, Excluded } = yield* selectInstancesInSteps(joined, args, matches);
   return {
     Nodes: yield* sortByDistance(view, nearNodeOf(args), Nodes, ({ Node }) => Node.Node),

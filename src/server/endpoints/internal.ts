@@ -134,9 +134,13 @@ export const internalHandlers: Handlers<"Internal"> = {
   }),
   "Internal.CatalogOverview": queryHandler(() => ({
     cacheKey: cacheKeyOf("Internal.CatalogOverview"),
-    *evaluate(view) {
-      return yield* overviewOf(yield* nodeInfos(view));
-    },
+    evaluate: (view) =>
+      overviewOf({
+        nodeCount: view.nodeCount(),
+        groups: view.instanceGroups(),
+        checks: view.checksInState("any"),
+        serviceOf: (node, id) => view.service(node, id)?.Service.Service,
+      }),
     index,
   })),
   "Internal.CatalogSummary": summaryHandler,

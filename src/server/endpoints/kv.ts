@@ -236,16 +236,18 @@ function* entriesUnder(
   prefix: string,
   { readable }: KeyReader,
 ): Steps<{ readonly entries: readonly DirEntry[]; readonly highestIndex: number }> {
-  const entries =
+  if (prefix === "" && readable === undefined) {
+    return { entries: yield* view.keysInSteps(prefix), highestIndex: 0 };
+  }
+  let highestIndex = yield* indexOfDeletedKeys(view, prefix, readable);
+  const found =
     readable === undefined
       ? yield* view.keysInSteps(prefix)
-      : yield* filterInSteps(view.keysAfter(prefix, "", readable.intervals), ({ Key }) =>
-          readable.has(Key),
-        );
-  if (prefix === "" && readable === undefined) return { entries, highestIndex: 0 };
-  let highestIndex = yield* indexOfDeletedKeys(view, prefix, readable);
-  yield* forEachInSteps(entries, ({ ModifyIndex }) => {
+      : view.keysAfter(prefix, "", readable.intervals);
+  const entries = yield* filterInSteps(found, ({ Key, ModifyIndex }) => {
+    if (readable?.has(Key) === false) return false;
     if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;
+    return true;
   });
   return { entries, highestIndex };
 }

@@ -4,7 +4,7 @@
  */
 import type { ResolvedToken } from "../../acl/index.ts";
 import { canReadCatalog, canReadNode, canReadService } from "../access/index.ts";
-import { forEachInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
+import { filterInSteps, forEachInSteps, getOrCreate, type Steps } from "../../collections/index.ts";
 import { compileFilter } from "../../model/filter/index.ts";
 import {
   foldCase,
@@ -15,8 +15,8 @@ import {
   type NodeService,
   type TSchema,
 } from "../../model/index.ts";
-import type { QueryOptions } from "../../rpc/index.ts";
-import type { ReadView } from "../state/index.ts";
+import { missingMeta, missingTag, type QueryOptions } from "../../rpc/index.ts";
+import type { ReadView, ServiceRecord } from "../state/index.ts";
 import { permissionKeyOf } from "./blocking-query.ts";
 
 type Predicate = (record: object) => boolean;
@@ -138,6 +138,28 @@ export function selectComparableNodes(
     return { has: () => false, cacheKey: "none" };
   }
   return selectReadableNodes(caller);
+}
+
+/**
+ * Returns the instances with the tags and the node metadata of a query. A read calls it before it
+ * joins, merges or copies any instance, because these take many times as long.
+ *
+ * @param nodes the result of `selectComparableNodes`
+ */
+export function selectRecords(
+  view: ReadView,
+  records: readonly ServiceRecord[],
+  { NodeMetaFilters, ServiceTags = [] }: Selection,
+  nodes: NodeSet,
+): Steps<ServiceRecord[]> {
+  const hasMetaFilter = entriesOf(NodeMetaFilters).length > 0;
+  return filterInSteps(
+    records,
+    (record) =>
+      nodes.has(record.Node) &&
+      missingTag(record.Service.Tags, ServiceTags) === undefined &&
+      !(hasMetaFilter && missingMeta(view.nodeOf(record)?.Meta ?? null, NodeMetaFilters)),
+  );
 }
 
 /**

@@ -8,6 +8,7 @@ import { refused, RollcallError } from "../../errors/index.ts";
 import { durationError, parseDuration } from "../../encoding/go/index.ts";
 import { LimitError, memoryUpTo } from "../../limits/index.ts";
 import {
+  entriesOf,
   foldCase,
   requireLocalScope,
   validateMetadata,
@@ -33,6 +34,7 @@ import {
   requireQuerySession,
   type IndexView,
   type ReadView,
+  type ServiceRecord,
 } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
 import { afterOtherWrites } from "./after-other-writes.ts";
@@ -332,10 +334,10 @@ function* findInstances(
   requireLocalScope({ SamenessGroup: wanted.SamenessGroup });
   const { Service: name } = wanted;
   const catalog = view.ofPeer(wanted.Peer);
-  const records = isMesh ? connectInstances(catalog, name) : catalog.instances(name);
-  const all = yield* joinInstances(catalog, records);
+  const all = isMesh ? connectInstances(catalog, name) : catalog.instances(name);
   const readable = caller === undefined ? all : yield* readableInstances(caller, name, all);
-  const found = yield* filterInSteps(readable, instanceRule(wanted));
+  const selected = yield* filterInSteps(readable, instanceRule(catalog, wanted));
+  const found = yield* filterInSteps(yield* joinInstances(catalog, selected), healthRule(wanted));
 
   const shuffled = shuffle(found.map(withNullForNoChecks), random);
   const sorted = yield* sortByDistance(view, near, shuffled, ({ Node }) => Node.Node);
@@ -346,22 +348,25 @@ const withNullForNoChecks = (instance: CheckServiceNode): CheckServiceNode =>
   instance.Checks?.length === 0 ? { ...instance, Checks: null } : instance;
 
 /**
- * Returns whether an instance matches the query. The time does not depend on the length of the
- * query, which other datacenters send.
+ * Returns the test for the tags and the metadata of an instance. The time does not depend on the
+ * length of the query, which other datacenters send.
  */
-function instanceRule(wanted: ServiceQuery): (instance: CheckServiceNode) => boolean {
-  const { OnlyPassing } = wanted;
+function instanceRule(view: ReadView, wanted: ServiceQuery): (record: ServiceRecord) => boolean {
   const nodeMeta = wanted.NodeMeta ?? {};
   const serviceMeta = wanted.ServiceMeta ?? {};
-  const ignoredChecks = new Set(wanted.IgnoreCheckIDs);
+  const hasNodeMeta = entriesOf(nodeMeta).length > 0;
+  const matchesTags = tagRule(wanted.Tags ?? []);
+  return (record) =>
+    matchesTags(record.Service.Tags ?? []) &&
+    missingMeta(record.Service.Meta, serviceMeta) === undefined &&
+    !(hasNodeMeta && missingMeta(view.nodeOf(record)?.Meta ?? null, nodeMeta));
+}
+
+function healthRule({ OnlyPassing, IgnoreCheckIDs }: ServiceQuery) {
+  const ignoredChecks = new Set(IgnoreCheckIDs);
   const isHealthy = ({ CheckID, Status }: HealthCheck): boolean =>
     ignoredChecks.has(CheckID) || (OnlyPassing ? Status === "passing" : Status !== "critical");
-  const matchesTags = tagRule(wanted.Tags ?? []);
-  return ({ Node, Service, Checks }) =>
-    (Checks ?? []).every(isHealthy) &&
-    missingMeta(Node.Meta, nodeMeta) === undefined &&
-    missingMeta(Service.Meta, serviceMeta) === undefined &&
-    matchesTags(Service.Tags ?? []);
+  return ({ Checks }: CheckServiceNode): boolean => (Checks ?? []).every(isHealthy);
 }
 
 /**

@@ -59,11 +59,14 @@ export class AclView {
     );
     return [...roles, ...ofRoles, ...(token?.Policies ?? [])].map(({ ID }) => foldCase(ID));
   }
-  /** Returns all tokens, sorted by secret. */
-  tokens(): AclToken[] {
-    return this.#table("aclTokens")
-      .rows.values()
-      .map((record) => this.#withCurrentLinks(decodeToken(record)));
+  /**
+   * Returns tokens, sorted by secret.
+   *
+   * @param isWanted must not depend on the names in links, or on the absence of a link
+   */
+  tokens(isWanted: (token: AclToken) => boolean = () => true): AclToken[] {
+    const stored = this.#table("aclTokens").rows.values().map(decodeToken);
+    return select(stored, isWanted, (token) => this.#withCurrentLinks(token));
   }
 
   policy(id: string): AclPolicy | undefined {
@@ -88,12 +91,14 @@ export class AclView {
     const record = this.#table("aclRoles", foldCase(name)).index("secondary").get(foldCase(name));
     return record === undefined ? undefined : this.#withCurrentPolicies(decodeRole(record));
   }
-  /** Returns all roles, sorted by name. */
-  roles(): AclRole[] {
-    return this.#table("aclRoles")
-      .index("secondary")
-      .values()
-      .map((record) => this.#withCurrentPolicies(decodeRole(record)));
+  /**
+   * Returns roles, sorted by name.
+   *
+   * @param isWanted as for `tokens`
+   */
+  roles(isWanted: (role: AclRole) => boolean = () => true): AclRole[] {
+    const stored = this.#table("aclRoles").index("secondary").values().map(decodeRole);
+    return select(stored, isWanted, (role) => this.#withCurrentPolicies(role));
   }
 
   bindingRule(id: string): AclBindingRule | undefined {
@@ -161,6 +166,16 @@ export class AclView {
     return isCurrent ? links : current;
   }
 }
+
+/**
+ * Updates the links of the wanted records only, because that takes far longer than the test. It
+ * tests them again afterward, because the target of a link may have been deleted.
+ */
+const select = <R>(
+  stored: readonly R[],
+  isWanted: (record: R) => boolean,
+  withCurrentLinks: (record: R) => R,
+): R[] => stored.filter(isWanted).map(withCurrentLinks).filter(isWanted);
 
 const mapped = <A, B>(value: A | undefined, map: (value: A) => B): B | undefined =>
   value === undefined ? undefined : map(value);

@@ -72,7 +72,8 @@ describe.each([10, 100])("of %i records", (size) => {
 
   test("the tokens of a policy look up only their own links, until it is deleted", async () => {
     const acl = await aclUnderTest();
-    const create = (Name: string) => acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name } });
+    const create = (Name: string) =>
+      acl.call("ACL.PolicySet", { Policy: { ...ZERO_POLICY, Name } });
     const [rare, usual] = [await create("rare"), await create("usual")];
     for (let at = 0; at < size; at += 1) {
       const ACLToken = { ...ZERO_TOKEN, Policies: [at === 0 ? rare : usual] };

@@ -164,6 +164,16 @@ describe("a query goes to a server", () => {
     feed().push(11, [A, B]);
     expect(await clock.until(watching)).toBe("11: a,b");
   });
+
+  test("at once, if the feed has not reached a lower index since its last event", async () => {
+    const { clock, feed, watch, subscribeTo } = startAgent();
+    await subscribeTo([A]);
+    await clock.until(watch(11));
+    expect(await clock.until(watch(12))).toBe("blocking query for 16000 ms");
+
+    feed().push(13, [A, B]);
+    expect(await clock.until(watch(14))).toBe("blocking query for 15000 ms");
+  });
 });
 
 describe("a subscription", () => {

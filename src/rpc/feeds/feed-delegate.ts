@@ -14,7 +14,7 @@ import { hasFeed, type HealthServiceQuery, type Instances } from "../methods/hea
 import { isWatch, type Answer } from "../methods/query.ts";
 import type { Delegate } from "../methods/table.ts";
 import { FeedSubscriptions, topicOf, type FeedOptions, type Topic } from "./feed-subscriptions.ts";
-import type { Subscription } from "./subscription.ts";
+import type { FeedState, Subscription } from "./subscription.ts";
 
 /**
  * The shortest wait time of a query that uses a feed. With less, it could end before a new
@@ -46,6 +46,12 @@ export interface FeedDelegateOptions extends FeedOptions {
 export class FeedDelegate implements Delegate, Disposable {
   readonly #options: FeedDelegateOptions;
   readonly #subscriptions: FeedSubscriptions;
+  /**
+   * An index for which a query has waited in vain, while a feed had this state. Other services
+   * raise the index of a service's proxies without an event. If each higher index waited too, it
+   * would be outdated by then, and the server would return all instances every second.
+   */
+  readonly #missedIndexes = new WeakMap<FeedState, number>();
 
   constructor(options: FeedDelegateOptions) {
     this.#options = options;
@@ -138,7 +144,13 @@ export class FeedDelegate implements Delegate, Disposable {
       // tell, so the query waits there.
       const isAhead =
         state !== undefined && seenIndex < args.MinQueryIndex && !subscription.isOutdated;
-      if (isAhead && clock.now() >= caughtUpAt) return block();
+      if (isAhead) {
+        if (args.MinQueryIndex > (this.#missedIndexes.get(state) ?? Infinity)) return block();
+        if (clock.now() >= caughtUpAt) {
+          this.#missedIndexes.set(state, args.MinQueryIndex);
+          return block();
+        }
+      }
       await subscription.wait((isAhead ? caughtUpAt : deadline) - clock.now(), options?.signal);
     }
 

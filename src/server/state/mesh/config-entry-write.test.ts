@@ -88,6 +88,17 @@ test("delete-cas deletes only the entry with the expected index", () => {
   expect(entries().stored()).toEqual([]);
 });
 
+test("an entry that only Consul can read turns off no validation of other services", () => {
+  const { write, entries } = storeUnderTest();
+  const Kind = "service-resolver";
+  write("upsert", { Kind, Name: "unreadable", ConnectTimeout: "long" });
+  expect(() => entries().find(Kind, "unreadable")).toThrow();
+  write("upsert", { Kind, Name: "a", Redirect: { Service: "b" } });
+  expect(write("upsert", { Kind, Name: "b", Redirect: { Service: "a" } })).toMatchObject({
+    error: { message: expect.stringContaining("circular") },
+  });
+});
+
 test("keeps the fields of later versions, and copies the global protocol", () => {
   const { write, entries } = storeUnderTest();
   const entry = {

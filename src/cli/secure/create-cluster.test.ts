@@ -3,11 +3,13 @@
  *
  * @module-tag ci
  */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { SimAgent } from "../../agent/simulation/world.testkit.ts";
 import { query, showMessage } from "../../dns/testkit.ts";
+import { pause } from "../../platform/index.ts";
 import type { Policy } from "../acl/policy-kind.ts";
 import type { Token } from "../acl/token-kind.ts";
+import { BACKUP_KEY_SETTINGS } from "../backup/backup-keys.ts";
 import { BACKUP_NAME, initSecureWorld, type SecureWorld } from "./create-cluster.testkit.ts";
 import { updateRecord, writeFile } from "./directory/index.ts";
 
@@ -116,6 +118,33 @@ describe("secure create-tokens", () => {
 
     await site.clock.until(disk.remove(`/backups/${BACKUP_NAME}`));
     expect(await site.run(CREATE)).toMatchObject(SUCCESS);
+  });
+
+  test("waits for a slow backup location, but not for one that is down", async () => {
+    await using site = await initSecureWorld(1);
+    const { disk, clock } = (await site.boot("server-1")).platform;
+    await site.clock.until(disk.makeDirectory("/var/lib/rollcall/backups"));
+    await site.clock.until(writeFile(disk, `/var/lib/rollcall/backups/${BACKUP_NAME}`, ""));
+    const list = disk.list.bind(disk);
+    let delayMs = 8000;
+    using _slow = vi.spyOn(disk, "list").mockImplementation(async (path) => {
+      if (path.endsWith("/backups")) await pause(clock, delayMs, new AbortController().signal);
+      return await list(path);
+    });
+    expect(await site.run(CREATE)).toMatchObject(failure("has its backup"));
+    delayMs = 60_000;
+    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
+  });
+
+  test("names the directory with the backup if the bucket is unused", async () => {
+    await using site = await initSecureWorld(1);
+    const bucket = 'backup { path = "", s3 = "s3://bucket?endpoint=http://127.0.0.1:1" }';
+    await site.write("secure/server-1/z.hcl", bucket);
+    await site.write(`secure/${BACKUP_KEY_SETTINGS}`, "");
+    const { disk } = (await site.boot("server-1")).platform;
+    await site.clock.until(disk.makeDirectory("/var/lib/rollcall/backups"));
+    await site.clock.until(writeFile(disk, `/var/lib/rollcall/backups/${BACKUP_NAME}`, ""));
+    expect(await site.run(CREATE)).toMatchObject(failure("/var/lib/rollcall/backups has its"));
   });
 
   test("creates one cluster for two operators at once", async () => {

@@ -62,7 +62,7 @@ export const agentClusterRoute = defineRoute("/v1/agent/cluster", "Agent", {
   },
   PUT: {
     summary: "Create the datacenter's cluster",
-    description: `Creates a cluster of the listed servers, which then elect a leader. Of concurrent requests, at most one succeeds. A backup's data is in place before any request is served, and must fit the storage quota. ${NEEDS}`,
+    description: `Creates a cluster of the listed servers, which then elect a leader. Of concurrent requests, at most one succeeds. It creates no empty cluster while this server's backup location has a backup of the datacenter. A backup's data is in place before any request is served, and must fit the storage quota. ${NEEDS}`,
     permission: "by-handler",
     query: {
       ...TOKEN_PARAMETERS,

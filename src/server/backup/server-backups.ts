@@ -59,6 +59,11 @@ export class ServerBackups implements Disposable {
     return this.#isResponsible ? this.#schedule.status : NO_BACKUPS;
   }
 
+  /** The directory or the bucket that this server uses. */
+  get location(): string {
+    return this.#options.location;
+  }
+
   /** Returns the stored backup of this datacenter that a restore would use, if there is one. */
   async findStored(signal: AbortSignal): Promise<BackupName | undefined> {
     const { platform, location, datacenter } = this.#options;

@@ -28,8 +28,10 @@ import { decodeArchive } from "../snapshot/index.ts";
 import { decodeSnapshot, encodeSnapshot, ReadView, type Store } from "../state/index.ts";
 import type { RaftConsensus } from "../consensus/raft-consensus.ts";
 
-/** The time that another server has to report its log, and the storage to list its backups. */
+/** The time that another server has to report its log. */
 const ANSWER_TIMEOUT_MS = 3000;
+/** The time to find a bucket's credentials and list its backups. Commands wait twice as long. */
+const LISTING_TIMEOUT_MS = 10_000;
 /** The longest pause in the upload of a backup, during which no other request can succeed. */
 const UPLOAD_PAUSE_MS = 30_000;
 /**
@@ -106,8 +108,10 @@ export class ClusterCreator implements ClusterCreation, Disposable {
 
     this.#isCreating = true;
     try {
+      // The listing takes time, so it precedes the survey. But a running cluster has backups too.
+      const objection = backup === undefined ? await this.#validateEmptyStart() : undefined;
       const voters = await this.#findVoters(names);
-      if (backup === undefined) await this.#requireNoBackup();
+      if (objection !== undefined) throw refused(objection);
       const snapshot = backup && (await this.#readBackup(backup));
       const isCreated = await this.#parts.consensus.create(voters, snapshot, async () => {
         // The upload and the writing of a backup can take minutes.
@@ -138,23 +142,25 @@ export class ClusterCreator implements ClusterCreation, Disposable {
   }
 
   /**
-   * A backup shows that the datacenter has lost its data, which the operator's files may not know.
-   * A storage that is down doesn't prevent a new cluster, whose status then reports it.
-   *
-   * @throws {RollcallError} `request/refused` if this server's storage has a backup
+   * Returns why this server's backup location forbids an empty cluster. A backup shows that the
+   * datacenter has lost its data, which the operator's files may not know. A location that is down
+   * doesn't prevent a new cluster, whose status then reports it.
    */
-  async #requireNoBackup(): Promise<void> {
+  async #validateEmptyStart(): Promise<string | undefined> {
     const { platform, logger, config } = this.#setup;
+    const { backups } = this.#parts;
+    if (backups === undefined) return undefined;
+
     let found = undefined as BackupName | undefined;
-    const finding = this.#parts.backups?.findStored(this.#stopped.signal).then(
-      (name) => (found = name),
-      (error: unknown) => logger.warn("failed to look for backups", { error: messageOf(error) }),
+    let error = "the location is not responding" as string | undefined;
+    const finding = backups.findStored(this.#stopped.signal).then(
+      (name) => ([found, error] = [name, undefined]),
+      (failure: unknown) => (error = messageOf(failure)),
     );
-    if (finding !== undefined) await waitAtMost(platform.clock, ANSWER_TIMEOUT_MS, finding);
-    if (found === undefined) return;
-    throw refused(
-      `${config.datacenter} had a cluster before: ${config.backup.path || config.backup.s3} has its backup ${found.text}. Restore it, or move that datacenter's backups elsewhere to start with an empty cluster (docs/runbooks/restore.md#after-losing-all-servers)`,
-    );
+    await waitAtMost(platform.clock, LISTING_TIMEOUT_MS, finding);
+    if (error !== undefined) logger.warn("failed to look for backups", { error });
+    if (found === undefined) return undefined;
+    return `${config.datacenter} had a cluster before: ${backups.location} has its backup ${found.text}. Restore it (docs/runbooks/restore.md#after-losing-all-servers), or give these servers another backup location to start with an empty cluster`;
   }
 
   /** Verifies and decodes a whole backup, and returns the snapshot that the log continues. */

@@ -111,6 +111,42 @@ test.each([
   expect(written).toContain("Catalog.Register bad");
 });
 
+test("writes a change back to the values that a lagging server still returns", async () => {
+  const platform = simPlatform({ seed: "anti-entropy" });
+  const { clock } = platform;
+  const state = new LocalState(clock);
+  const options = {
+    token: "",
+    origin: "api",
+    definition: undefined,
+    deregisterAfterMs: 0,
+  } as const;
+  const service = { ...DEFAULT_SERVICE, ID: "web", Service: "web", Port: 1 };
+  const check = { ...ZERO_CHECK, CheckID: "disk", Status: "critical" } as const;
+  const NodeServices = { Node: { Node: "n1" }, Services: { web: service } };
+  const written: unknown[] = [];
+  let onRead = (): void => {};
+  const call = async (method: string, args: Partial<RegisterRequest>): Promise<unknown> => {
+    if (method === "Health.NodeChecks") onRead();
+    if (method !== "Catalog.Register") return { value: { NodeServices, HealthChecks: [check] } };
+    return written.push(args.Service?.Port ?? args.Checks?.[0]?.Status);
+  };
+  using antiEntropy = underTest(platform, { call } as unknown as Delegate, state);
+  state.putService(service, options);
+  state.putCheck(check, options);
+  await clock.until(antiEntropy.start());
+  state.putService({ ...service, Port: 2 }, options);
+  state.updateCheck("disk", "passing", "");
+  await clock.until(antiEntropy.syncChanges());
+
+  onRead = () => {
+    state.putService(service, options);
+    state.updateCheck("disk", "critical", "");
+  };
+  await clock.run(150_000);
+  expect(written.filter(Boolean)).toEqual([2, "passing", 1, "critical"]);
+});
+
 test("runs one sync at a time", async () => {
   const platform = simPlatform({ seed: "anti-entropy" });
   const { clock } = platform;

@@ -271,7 +271,8 @@ export class AntiEntropy implements Disposable {
     const { name } = node();
     // A restarted server, possibly this one, may not have applied its log yet: the first read goes
     // to the leader.
-    const Consistency = this.#hasCompared && !nameConflict.isContested ? "stale" : "default";
+    const isStale = this.#hasCompared && !nameConflict.isContested;
+    const Consistency = isStale ? "stale" : "default";
     const Token = this.#options.config().tokens.agent;
     const query = { ...DEFAULT_QUERY, Consistency, Node: name, Token } as const;
     const [services, checks] = await readOwnNode(delegate, this.#options.localLookups, query);
@@ -289,8 +290,8 @@ export class AntiEntropy implements Disposable {
       () => void this.syncChanges(),
     );
     const { service, check } = this.#refusedRemovals;
-    await markServices(platform.scheduler, state, remoteNode?.Services ?? {}, service);
-    await markChecks(platform.scheduler, state, checks.value.HealthChecks, check);
+    await markServices(platform.scheduler, state, remoteNode?.Services ?? {}, service, isStale);
+    await markChecks(platform.scheduler, state, checks.value.HealthChecks, check, isStale);
     service.clear();
     check.clear();
     this.#removalError = undefined;

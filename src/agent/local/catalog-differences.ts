@@ -31,25 +31,29 @@ export type Removals = Map<string, Removal>;
  *
  * @param refused removals that the servers refused earlier: they are marked again, with their
  *   tokens
+ * @param isStale whether the result may lack this agent's last writes. A change that is marked then
+ *   stays marked, because it may undo such a write.
  */
 export async function markServices(
   scheduler: Scheduler,
   state: LocalState,
   remoteServices: Readonly<Record<string, NodeService>>,
   refused: Removals,
+  isStale = false,
 ): Promise<void> {
   const ids = [...state.services.keys()];
   for (const id of ids) {
     await scheduler.yield("bulk", "anti-entropy");
     const entry = state.services.get(id);
     if (entry === undefined) continue;
+    const staysMarked = isStale && state.unsyncedServices.has(id);
     const remote = Object.hasOwn(remoteServices, id) ? remoteServices[id] : undefined;
     if (remote !== undefined && entry.service.EnableTagOverride) {
       adoptTags(state, entry, remote.Tags);
     }
     const current = state.services.get(id) ?? entry;
     const isSame = remote !== undefined && sameService(remote, current.service);
-    mark(state.unsyncedServices, id, !isSame || state.refusedServices.has(id));
+    mark(state.unsyncedServices, id, !isSame || staysMarked || state.refusedServices.has(id));
   }
   for (const [id, { Service }] of entriesOf(remoteServices)) {
     const local = state.services.get(id);
@@ -64,12 +68,14 @@ export async function markServices(
  * Marks the checks that differ from the catalog, and those that only the catalog has.
  *
  * @param refused see `markServices`
+ * @param isStale see `markServices`
  */
 export async function markChecks(
   scheduler: Scheduler,
   state: LocalState,
   remoteChecks: readonly HealthCheck[],
   refused: Removals,
+  isStale = false,
 ): Promise<void> {
   const present = new Set<string>();
   for (const remote of remoteChecks) {
@@ -78,7 +84,8 @@ export async function markChecks(
     present.add(id);
     const local = state.checks.get(id);
     if (local !== undefined) {
-      mark(state.unsyncedChecks, id, !sameCheck(remote, local) || state.refusedChecks.has(id));
+      const staysMarked = (isStale && state.unsyncedChecks.has(id)) || state.refusedChecks.has(id);
+      mark(state.unsyncedChecks, id, !sameCheck(remote, local) || staysMarked);
     }
     const isConflict = state.refusedChecks.has(id) && local?.check.ServiceID !== serviceId;
     if ((local === undefined || isConflict) && id !== SERF_HEALTH) {

@@ -80,3 +80,19 @@ test("the target of a transfer gets its entries at once", () => {
   write(a);
   expect(receiversOf(a.transfer("c"))).toBe("c");
 });
+
+test.each<[string, (a: ScriptedServer) => unknown]>([
+  ["a read on a follower", (a) => a.readFor("c")],
+  ["a transfer to the other follower", (a) => a.transfer("b")],
+])("entries that wait are due at once after %s", (_name, start) => {
+  const a = leaderOfLateFollower();
+  // This request has the newest commit index, so that only entries are left to send.
+  write(a.at(1));
+  a.at(10).tick();
+  a.acceptAppend("c");
+  expect(receiversOf(a.at(11).propose("x"))).toBe("b");
+
+  start(a);
+  expect(a.core.nextDueAt).toBeLessThanOrEqual(11);
+  expect(receiversOf(a.tick())).toBe("c");
+});

@@ -42,6 +42,7 @@ export function lateBatchAt(core: CoreState, peer: Progress): number | undefined
   if (peer.lateResponses < LATE_RESPONSES_MIN || peer.mode !== "pipeline") return undefined;
   if (log.lastIndex - peer.nextIndex + 1 >= LATE_BATCH_ENTRIES) return undefined;
   // The target of a transfer needs the whole log, and reads on a follower wait for its entries.
-  if (leadership?.transfer !== undefined || hasFollowerReads(core)) return undefined;
-  return peer.sentCommitAt + (options.lateFollowerMs ?? 0);
+  // Entries that are waiting already are then overdue.
+  const isUrgent = leadership?.transfer !== undefined || hasFollowerReads(core);
+  return peer.sentCommitAt + (isUrgent ? 0 : (options.lateFollowerMs ?? 0));
 }

@@ -1,10 +1,12 @@
 /** Incoming connections: snapshots that cannot be stored, and the memory that a host can use. */
 import { expect, test } from "vitest";
+import type { Clock } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
+import type { Handler } from "../api.ts";
 import type { InstallSnapshotRequest } from "../core/messages.ts";
 import { serveConnection } from "./serve-connection.ts";
-import { toWireRequest } from "./wire-messages.ts";
-import { encodeRaftRequest } from "../wire/index.ts";
+import { toWireRequest, toWireResponse } from "./wire-messages.ts";
+import { encodeRaftRequest, encodeRaftResponse } from "../wire/index.ts";
 
 const REQUEST: InstallSnapshotRequest = {
   kind: "installSnapshot",
@@ -243,4 +245,55 @@ test.each([
     { kind: "timeoutNow", bytes: 0 },
   ]);
   stream.destroy();
+});
+
+/** Serves one connection with `handle`, and returns its other end. */
+async function connectTo(handle: (clock: Clock) => Handler) {
+  const { clock, network } = simPlatform({ seed: 1 });
+  const address = { host: "127.0.0.1", port: 8300 };
+  await network.listen(address, (stream) => {
+    const options = { clock, id: "b", onError: () => {}, handle: handle(clock) };
+    serveConnection(stream, options).catch(() => {});
+  });
+  const { signal } = new AbortController();
+  return { clock, stream: await clock.until(network.connect(address, { signal })) };
+}
+
+// A leader matches responses to requests only by their order.
+test("a response waits for the slower response to an earlier request", async () => {
+  const responseOf = (term: number) => ({ kind: "requestVote", term, granted: false }) as const;
+  const { clock, stream } = await connectTo((own) => {
+    let count = 0;
+    return () => {
+      const term = (count += 1);
+      return new Promise((resolve) => own.after(1000 / term, () => resolve(responseOf(term))));
+    };
+  });
+  const received: Buffer[] = [];
+  stream.on("data", (bytes: Buffer) => received.push(bytes));
+  stream.write(Buffer.concat([append(1), append(1)]));
+  await clock.run(2000);
+
+  const expected = [1, 2].map((term) =>
+    encodeRaftResponse(toWireResponse(responseOf(term), Buffer.from("b"))),
+  );
+  expect(Buffer.concat(received)).toEqual(Buffer.concat(expected));
+});
+
+test("a slow reader of a snapshot gets all its bytes in order", async () => {
+  const received: number[] = [];
+  const { clock, stream } = await connectTo((own) => async (_request, body) => {
+    for await (const slice of body ?? []) {
+      received.push(...slice);
+      await new Promise<void>((resolve) => own.after(500, resolve));
+    }
+    return { kind: "installSnapshot", term: 1, success: true };
+  });
+  stream.write(encodeRaftRequest(toWireRequest({ ...REQUEST, sizeBytes: 4 }, SENDER)));
+  for (const byte of [1, 2, 3, 4]) {
+    await clock.run(50);
+    stream.write(Uint8Array.of(byte));
+  }
+  await clock.run(3000);
+  expect(received).toEqual([1, 2, 3, 4]);
 });

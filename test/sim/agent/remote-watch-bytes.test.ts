@@ -104,10 +104,6 @@ const CHANGE_MAX_BYTES = 4000;
 /** The most bytes for a list whose instances have a new order. */
 const SHUFFLED_MAX_BYTES = 10_000;
 
-/** A known failure: the change takes 1,200 bytes, and four background calls coincide with it. */
-const KNOWN_EXCESS = { title: "the list of services", maxBytes: 51 };
-const localBytesByTitle = new Map<string, number>();
-
 // The configuration of a proxy uses the calls of `/v1/health/connect` for its upstreams, those of
 // the list of services for remote mesh gateways, and polls its prepared queries.
 test.for<readonly [string, Start, number?]>([
@@ -160,11 +156,5 @@ test.for<readonly [string, Start, number?]>([
   // A client agent gets the result of a failover as that of a local query, and so as a whole.
   if (title.endsWith("fails over")) return;
 
-  localBytesByTitle.set(title, local);
-  const excess = title === KNOWN_EXCESS.title ? KNOWN_EXCESS.maxBytes : 0;
-  expect(local).toBeLessThanOrEqual(maxBytes + excess);
-});
-
-test.fails(`only the change reaches the client agent: ${KNOWN_EXCESS.title}`, () => {
-  expect(localBytesByTitle.get(KNOWN_EXCESS.title) ?? 0).toBeLessThanOrEqual(CHANGE_MAX_BYTES);
+  expect(local).toBeLessThanOrEqual(maxBytes);
 });

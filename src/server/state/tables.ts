@@ -24,7 +24,7 @@ import {
   type ServiceIntentions,
 } from "../../model/index.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
-import { referenceKeysOf } from "./mesh/entry-references.ts";
+import { referenceKeysOf } from "./entry-references.ts";
 import { getIndex, getRecords, getText, OPAQUE_RECORD } from "./opaque-record.ts";
 import { compareTexts, OrderedMap } from "./ordered-map.ts";
 import { decodeInAdvance, decodeIntention, decodeStoredEntry } from "./record-decoder.ts";

@@ -23,7 +23,7 @@ import {
   type ServiceVirtualIp,
 } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
-import { linkedNamesOf, referencePrefixOf } from "../mesh/entry-references.ts";
+import { linkedNamesOf, referencePrefixOf } from "../entry-references.ts";
 import { getRecords, getText } from "../opaque-record.ts";
 import { indexRow, virtualIpKeyOf } from "../tables.ts";
 import type { WriteTx } from "../write-tx.ts";

@@ -9,7 +9,7 @@ import { foldCase, joinKey } from "../keys.ts";
 import { decodeStoredEntry } from "../record-decoder.ts";
 import { part } from "../record-parts.ts";
 import type { TableReader } from "../tables.ts";
-import { referencePrefixOf } from "./entry-references.ts";
+import { referencePrefixOf } from "../entry-references.ts";
 
 export class ConfigEntryView {
   readonly #table: TableReader<"configEntries">;

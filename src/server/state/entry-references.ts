@@ -1,9 +1,9 @@
 /** The index of config entries by the services that they name. */
-import { namedServicesOf } from "../../../mesh/config-entries/index.ts";
-import type { OpaqueRecord } from "../../../model/index.ts";
-import { foldCase, joinKey, shortNodeKeyOf } from "../keys.ts";
-import { getRecords, getText } from "../opaque-record.ts";
-import { decodeStoredEntry } from "../record-decoder.ts";
+import { namedServicesOf } from "../../mesh/config-entries/index.ts";
+import type { OpaqueRecord } from "../../model/index.ts";
+import { foldCase, joinKey, shortNodeKeyOf } from "./keys.ts";
+import { getRecords, getText } from "./opaque-record.ts";
+import { decodeStoredEntry } from "./record-decoder.ts";
 
 /** Returns the start of the keys of the entries of a kind that name a service, in any spelling. */
 export const referencePrefixOf = (kind: string, service: string): string =>

@@ -65,9 +65,11 @@ async function replaceStored(text: string, replacement: string): Promise<void> {
   const state = [Buffer.from(stored.replaceAll(text, replacement), "latin1")];
   const body = await buffer(writeArchive({ meta, state, nowMs: 0 }));
   expect((await fetch(url, { method: "PUT", body })).status).toBe(200);
-  // The restored entries have their former index, so only a write ends the blocking queries for
-  // them.
-  await write({ Kind: "service-defaults", Name: `after-${meta.Index}` });
+  // The restored entries have their former index, so a blocking query that starts now ends only at
+  // a write of an entry that it reads. All chains read the first, and all intentions the second.
+  const Name = `after-${meta.Index}`;
+  await write({ Kind: "proxy-defaults", Name: "global", Meta: { Name } });
+  await write({ Kind: "service-intentions", Name: "*", Sources: [{ Name, Action: "deny" }] });
 }
 
 const newKey = (): KeyObject => generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;

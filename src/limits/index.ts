@@ -23,5 +23,13 @@ export { heapFull, monitorHeap } from "./heap-monitor.ts";
 export { BUDGET_SHARE, MemoryBudget } from "./memory-budget.ts";
 export type { Account } from "./memory-budget.ts";
 export { FairBucket, type Caller } from "./fair-bucket.ts";
+export {
+  decodeUserText,
+  inputTooLarge,
+  readOptionalBytes,
+  readOptionalText,
+  readUserBytes,
+  readUserText,
+} from "./user-files.ts";
 export { TokenBucket } from "./token-bucket.ts";
 export { CONNECTION_BYTES, StreamMemory } from "./stream-memory.ts";

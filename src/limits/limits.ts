@@ -311,6 +311,12 @@ export const DNS_FEED_LIMITS = {
  * status, and `limits.exceeded` does not count them.
  */
 export const TOOL_LIMITS = {
+  file_size: {
+    value: 32 * MIB,
+    unit: "bytes",
+    reason:
+      "The size of a file or standard input that a command reads, and of an agent's configuration, certificate and token files.",
+  },
   notify_problems: {
     value: 20,
     unit: "problems",

@@ -42,7 +42,8 @@ export {
 } from "./deadline-signal.ts";
 export { parseSecretFile, verifiedText, withChecksum } from "./checksummed-json.ts";
 export { DISK_DEADLINE_MS, withDiskDeadlines, withoutDiskDeadlines } from "./disk-deadlines.ts";
-export { isUnreadable, readReplaceable } from "./unreadable-files.ts";
+export { collectBytes } from "./collect-bytes.ts";
+export { isTooLarge, isUnreadable, readReplaceable } from "./unreadable-files.ts";
 export { trackDisk } from "./tracked-disk.ts";
 export { DisposableScope } from "./disposable-scope.ts";
 export {

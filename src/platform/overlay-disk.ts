@@ -21,9 +21,9 @@ class OverlayDisk implements Disk {
     this.#base = base;
   }
 
-  async read(path: string): Promise<Uint8Array | undefined> {
+  async read(path: string, maxBytes?: number): Promise<Uint8Array | undefined> {
     const change = this.#changes.get(path);
-    if (change === undefined) return this.#base.read(path);
+    if (change === undefined) return this.#base.read(path, maxBytes);
     return change === "deleted" ? undefined : Uint8Array.from(change);
   }
 

@@ -329,7 +329,12 @@ export interface DiskEntry {
  * `disk/failed`.
  */
 export interface Disk {
-  read(path: string): Promise<Uint8Array | undefined>;
+  /**
+   * Returns the content of a file.
+   *
+   * @param maxBytes a larger file is not read, and a pipe is read no further. See `isTooLarge`.
+   */
+  read(path: string, maxBytes?: number): Promise<Uint8Array | undefined>;
   /**
    * Returns the entries of a directory sorted by name, or undefined if it is missing. Symbolic
    * links are followed, and a broken one has the kind "other".

@@ -42,7 +42,7 @@ export function trackDisk(disk: Disk, observer: DiskObserver): Disk {
     [Symbol.asyncDispose]: () => observer.awaitClose(close(file)),
   });
   return {
-    read: (path) => read("read", path, () => disk.read(path)),
+    read: (...args) => read("read", args[0], () => disk.read(...args)),
     list: (path) => read("open", path, () => disk.list(path)),
     realPath: (path) => read("open", path, () => disk.realPath(path)),
     deviceOf: (path) => read("stat", path, () => disk.deviceOf(path)),

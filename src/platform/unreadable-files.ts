@@ -13,6 +13,11 @@ export function isUnreadable(error: unknown): boolean {
   return error instanceof Error && errnoOf(error.cause) === "EIO";
 }
 
+/** Whether a read has failed because the file is larger than its `maxBytes`. */
+export function isTooLarge(error: unknown): boolean {
+  return error instanceof Error && errnoOf(error.cause) === "EFBIG";
+}
+
 /**
  * Reads a file that has another copy, or is only a hint. An unreadable file is returned as empty,
  * so that it fails its checksum.

@@ -4,6 +4,7 @@
  * them.
  */
 import type { Planner } from "@rollcall/client";
+import { decodeUserText, inputTooLarge, readUserText, TOOL_LIMITS } from "../../limits/index.ts";
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type {
@@ -202,6 +203,36 @@ export async function readNamedFile(path: string, disk: Disk): Promise<Uint8Arra
   const bytes = await disk.read(path);
   if (bytes !== undefined) return bytes;
   throw new RollcallError("disk/failed", `open ${path}: no such file or directory`);
+}
+
+/**
+ * Reads a text file, or standard input for `-`.
+ *
+ * @throws {RollcallError} if the input is missing, too large or not valid text
+ */
+export async function readInputText(
+  path: string,
+  context: CliHost,
+  maxBytes: number = TOOL_LIMITS.file_size.value,
+): Promise<string> {
+  if (path !== "-") return readUserText(context.platform.disk, path, { maxBytes });
+  return decodeUserText(await readStdinBytes(context, maxBytes), STDIN_NAME);
+}
+
+const STDIN_NAME = "standard input";
+
+/**
+ * Reads standard input byte for byte.
+ *
+ * @throws {RollcallError} if it is too large
+ */
+export async function readStdinBytes(
+  { readStdin }: CliHost,
+  maxBytes: number = TOOL_LIMITS.file_size.value,
+): Promise<Uint8Array> {
+  const bytes = await readStdin();
+  if (bytes.length > maxBytes) throw inputTooLarge(STDIN_NAME, maxBytes);
+  return bytes;
 }
 
 /**

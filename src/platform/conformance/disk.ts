@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { Subject } from "./subject.ts";
 import type { Disk } from "../platform.ts";
+import { isTooLarge } from "../unreadable-files.ts";
 
 export function diskConformance(subject: () => Subject): void {
   const disk = (): Disk => subject().platform.disk;
@@ -15,6 +16,13 @@ export function diskConformance(subject: () => Subject): void {
       expect(await disk().read(at("nothing", "below"))).toBeUndefined();
       await disk().remove(at("nothing"));
       await disk().remove(at("nothing", "below"));
+    });
+
+    test("read refuses a file that is larger than its limit", async () => {
+      await disk().replace(at("file"), Buffer.from("12345"));
+      expect(await disk().read(at("file"), 5)).toHaveLength(5);
+      await expect(disk().read(at("file"), 4)).rejects.toSatisfy(isTooLarge);
+      expect(await disk().read(at("nothing"), 4)).toBeUndefined();
     });
 
     test("replace creates a file or replaces its whole content, and leaves no other files", async () => {

@@ -4,7 +4,8 @@
  */
 import { constants, promises as fs, close, open, writeFile } from "node:fs";
 import { dirname, join } from "node:path";
-import { diskError, errnoOf } from "../go-errors.ts";
+import { collectBytes } from "../collect-bytes.ts";
+import { diskError, errnoError, errnoOf } from "../go-errors.ts";
 import { KeyedQueue } from "../keyed-queue.ts";
 import type { Disk, DiskEntry, DiskFile, OpenOptions } from "../platform.ts";
 import { lockDirectory } from "./directory-lock.ts";
@@ -35,13 +36,25 @@ export const nodeDisk: Disk = {
 
 let temporaryCount = 0;
 
-async function read(path: string): Promise<Uint8Array | undefined> {
+async function read(path: string, maxBytes?: number): Promise<Uint8Array | undefined> {
   try {
-    return await fs.readFile(path);
+    return await (maxBytes === undefined ? fs.readFile(path) : readAtMost(path, maxBytes));
   } catch (error) {
     if (errnoOf(error) === "ENOENT") return undefined;
     throw diskError(errnoOf(error) === "EISDIR" ? "read" : "open", path, error);
   }
+}
+
+async function readAtMost(path: string, maxBytes: number): Promise<Uint8Array> {
+  await using file = await fs.open(path);
+  const stats = await file.stat();
+  if (stats.size > maxBytes) throw errnoError("EFBIG");
+  if (stats.isFile() && stats.size > 0) return await file.readFile();
+
+  // Pipes, devices and the files in /proc don't report their size.
+  const bytes = await collectBytes(file.createReadStream({ end: maxBytes }), maxBytes);
+  if (bytes === undefined) throw errnoError("EFBIG");
+  return bytes;
 }
 
 async function list(path: string): Promise<readonly DiskEntry[] | undefined> {

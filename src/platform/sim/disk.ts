@@ -59,11 +59,12 @@ export class SimDisk implements Disk {
     this.#random = random;
   }
 
-  async read(path: string): Promise<Uint8Array | undefined> {
+  async read(path: string, maxBytes = Infinity): Promise<Uint8Array | undefined> {
     await this.#access("read", path);
     const at = resolve("/", path);
     if (this.#directories.has(at)) throw diskError("read", path, errnoError("EISDIR"));
     const content = this.#files.get(at);
+    if ((content?.sizeBytes ?? 0) > maxBytes) throw diskError("open", path, errnoError("EFBIG"));
     return content?.read(0, content.sizeBytes);
   }
 

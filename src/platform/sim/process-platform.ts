@@ -147,7 +147,7 @@ export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
     return act();
   };
   return {
-    read: (path) => unlessEnded(() => disk.read(path)),
+    read: (...args) => unlessEnded(() => disk.read(...args)),
     list: (path) => unlessEnded(() => disk.list(path)),
     replace: (path, bytes) => unlessEnded(() => disk.replace(path, bytes)),
     overwrite: (path, bytes) => unlessEnded(() => disk.overwrite(path, bytes)),

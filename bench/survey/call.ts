@@ -31,7 +31,7 @@ export interface Options {
   readonly has?: string;
   /** Whether the response is a stream, which is read until it contains `has`. */
   readonly isStream?: true;
-  /** Whether the products may answer with different numbers of records. */
+  /** Whether the products may answer with different numbers of records, or DNS codes. */
   readonly mayDiffer?: true;
   /** Whether the exit code of a command reports the health of the records, and is ignored. */
   readonly mayFail?: true;

@@ -28,13 +28,15 @@ const BY_KIND: Record<Lookup["kind"], readonly Call[]> = {
     UDP SRV query-$k.query.consul`, { has, write: WRITES.webCheck }),
   reverse: [
     call("UDP PTR 3.0.0.10.in-addr.arpa", { has, write: WRITES.node }),
-    call("UDP PTR $k.9.9.10.in-addr.arpa", { has: "", write: WRITES.node }),
+    // Consul answers SERVFAIL.
+    call("UDP PTR $k.9.9.10.in-addr.arpa", { mayDiffer: true, write: WRITES.node }),
   ],
   address: calls("UDP A 0a00000$k.addr.dc1.consul", { has }),
   "start-of-authority": calls("UDP SOA consul", { has }),
   "name-servers": calls("UDP NS consul", { has }),
   nxdomain: calls("UDP A $mark.no.such.name.consul", { has: "NXDOMAIN" }),
-  "empty-non-terminal": calls("UDP A service.consul"),
+  // Consul answers NXDOMAIN.
+  "empty-non-terminal": calls("UDP A service.consul", { mayDiffer: true }),
   "zone-transfer": calls("TCP AXFR consul"),
   "out-of-zone": calls("UDP A $mark.example"),
 };

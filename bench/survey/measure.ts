@@ -9,6 +9,8 @@ import { PICKED_COUNT } from "./records.ts";
 import { fill, valuesIn, type Answer, type Server, type Values } from "./server.ts";
 
 const SAMPLE_COUNT = 3;
+/** The number of samples that are discarded. Each command is a new process, so it needs none. */
+const WARM_UP_COUNT = 2;
 /** The time in which a server finishes the work that follows its last response. */
 const SETTLE_MS = 4;
 /** Roughly the CPU time of this process for one request. */
@@ -17,7 +19,7 @@ const CLIENT_MS = 0.2;
 const NEW_RECORDS_MAX = 25;
 
 /** The CPU time of one operation. */
-interface Cost {
+export interface Cost {
   readonly product: ProductName;
   /** The time of the server and, for a command, of its own process. */
   readonly ms: number;
@@ -26,16 +28,26 @@ interface Cost {
 
 let operationCount = 0;
 
-/**
- * Checks an answer, and returns what it must have in common with that of the other product: the
- * length of a list, and whether it shows the write before it.
- */
-function checkAnswer({ step, has, mayDiffer }: Call, { body }: Answer, values: Values) {
-  const text = body.toString();
+function checkAnswer({ has }: Call, { body }: Answer, values: Values) {
   const isMissing =
-    has === undefined ? /^(false|null|\[\])\s*$/.test(text) : !text.includes(fill(has, values));
-  if (isMissing) throw new Error(`unexpected answer: ${text.slice(0, 200)}`);
-  if (mayDiffer || splitStep(step).verb === "rollcall") return "";
+    has === undefined
+      ? /^(null|\[\])\s*$/.test(body.slice(0, 8).toString())
+      : !body.includes(fill(has, values));
+  if (isMissing) throw new Error(`unexpected answer: ${body.slice(0, 200).toString()}`);
+}
+
+/**
+ * Returns what an answer must have in common with that of the other product: the code of a DNS
+ * response, the length of a list, and whether it shows the write before it.
+ */
+function shapeOf({ step, mayDiffer }: Call, { body }: Answer, values: Values) {
+  const { verb } = splitStep(step);
+  if (mayDiffer || verb === "rollcall") return "";
+  const text = body.toString();
+  if (verb === "UDP" || verb === "TCP") {
+    const [code, ...answers]: string[] = JSON.parse(text);
+    return `${code}, ${answers.length} records`;
+  }
   const records = text.startsWith("[") ? `${JSON.parse(text).length} records` : "no list";
   return `${records}, ${text.includes(fill("$mark", values)) ? "with" : "without"} the last write`;
 }
@@ -62,8 +74,11 @@ async function takeSample(server: Server, call: Call, scale: number, numbers: re
   for (const [answer, values] of after.length > 0 ? answers : []) {
     for (const one of after) await server.run(one, { ...valuesIn(answer), ...values });
   }
+  if (after.length > 0) await sleep(SETTLE_MS);
+
+  for (const [answer, values] of answers) checkAnswer(call, answer, values);
   const commandMs = sum(answers.map(([answer]) => answer.commandMs ?? 0)) / numbers.length;
-  const shapes = answers.slice(-3).map(([answer, values]) => checkAnswer(call, answer, values));
+  const shapes = answers.slice(-3).map(([answer, values]) => shapeOf(call, answer, values));
   return {
     product: server.product.name,
     ms: serverMs + commandMs,
@@ -109,7 +124,7 @@ export async function measure(
   // The warm-up also finds the number of operations that fill a sample.
   const isCommand = splitStep(call.step).verb === "rollcall";
   let count = countFor(await takeTurns(isCommand ? 1 : (call.count ?? PICKED_COUNT)));
-  for (let i = 0; i < 2 && count > 1; i++) count = countFor(await takeTurns(count));
+  for (const _ of range(isCommand ? 0 : WARM_UP_COUNT)) count = countFor(await takeTurns(count));
 
   const turns: Cost[][] = [];
   for (const _ of range(SAMPLE_COUNT)) turns.push(await takeTurns(count));

@@ -151,7 +151,7 @@ export class Server {
     follow(await read(0)).catch((error: unknown) => (this.#watcherError = error));
   }
 
-  /** Rejects unless the status is 200, or the exit code is 0. */
+  /** Rejects if the status is not 200, the exit code is not 0, or a write returns `false`. */
   async run(step: Step, values: Values, options: Options = {}): Promise<Answer> {
     const { verb, rest } = splitStep(step);
     const target = fill(rest, values);
@@ -169,6 +169,7 @@ export class Server {
     // Node does not add the length to a DELETE.
     const sized = { ...headers, "Content-Length": Buffer.byteLength(body) };
     const { bytes } = await send(this.#agent.url, { method: verb, path, headers: sized, body });
+    if (bytes.toString("latin1", 0, 8).trim() === "false") throw new Error(`${path}: refused`);
     return { body: bytes };
   }
 
@@ -219,6 +220,7 @@ export class Server {
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     const [response] = await once(request, "response");
+    if (response.statusCode !== 200) throw new Error(`${path}: ${response.statusCode}`);
     let body = "";
     for await (const chunk of response) {
       body += chunk;

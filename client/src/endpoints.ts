@@ -5797,6 +5797,8 @@ export interface ServerReport {
   readonly LostServices: readonly LostService[] | null;
   /** Expired or soon-to-expire tokens that were used on this server in the past hour. */
   readonly ExpiringTokens: readonly ExpiringToken[] | null;
+  /** The names of the ACL policies whose rules are cut short by a syntax mistake, such as a missing comma. Each name is empty unless you have `acl:read`. */
+  readonly CutPolicies: readonly string[] | null;
   /** The notification receivers configured on the server. */
   readonly Receivers: readonly ReceiverState[] | null;
   /** Whether this server is responsible for sending notifications. */

@@ -145,6 +145,7 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /^(agent -dev -raft-protocol|operator raft transfer-leader|snapshot save missing|tls cert create -server -key=corp).* => err\|/,
       /^connect (proxy -service=api -(upstream=db|listen=\S+|register)|envoy .*(pipe-bootstrap|binary=missing).*) => (out|err)\|/,
       /^(acl token update .* -append-\S+ -(policy|role|service|node)-\S+|intention create (-file field\.json|a\/b\/c\/d y)) => err\|/,
+      /^(config write syntax\.hcl|validate syn\.hcl.*|intention create -file bad\.json) => err\|/,
       / => err\|.*(unconvertible type|Failed to join|\/v1\/agent\/token\/|No node found with name|interval must be longer|\* (Port or Sock|Proxy.Dest))/,
     ],
   },
@@ -174,6 +175,13 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /^acl token update -id=\S+0001 .* => out\| (Service Identities| +web \(Datacenters)/,
       /^acl token update .* -append-service-identity=web:dc2 => out\| (Node Identities| +<node)/,
       /^acl token update .* (-merge-policies -append-policy-name=p1|-description=Only) => out\| (\w+ Identities| +<node| +\w+ \(Datacenter)/,
+    ],
+  },
+  "unused-input": {
+    commands: [
+      /^services register (-id=x web\.json|-port=80 web\.json|both\.json|nosvc\.hcl) =>/,
+      /^services deregister (noname\.hcl|nosvc\.hcl|both\.json) =>/,
+      /^services register full\.json => err\| Warning/,
     ],
   },
   "refused-flags": {

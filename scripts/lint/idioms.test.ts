@@ -62,7 +62,6 @@ const OTHER_ERRORS: Readonly<Record<string, string>> = {
   "src/cli/kv/sync/wait-for-rollouts.ts": "the API client, which puts the status first",
   "src/cli/migrate/check.ts": "the configuration loader",
   "src/cli/base/status-pattern.ts": "JavaScript's RegExp",
-  "src/cli/base/unmarshal-json.ts": "the JSON parser",
   "src/config/flags.ts": "the number parser",
   "src/encoding/hcl/parse-hcl.ts": "the HCL parser",
   "src/encoding/json/parse.ts": "the JSON parser",

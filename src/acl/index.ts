@@ -17,7 +17,12 @@ export {
   TEMPLATES,
 } from "./built-in-policies.ts";
 export { expandToken, templatedPolicyRecord } from "./expand-token.ts";
-export { parsePolicy, requireShortRules } from "./parse-policy.ts";
+export {
+  findCutInRules,
+  parsePolicy,
+  requireShortRules,
+  requireUncutRules,
+} from "./parse-policy.ts";
 export {
   describeDenial,
   parseAccess,

@@ -96,7 +96,7 @@ test.each([
   [`acl = "zz" key = "read"`, "Failed to parse ACL rules: unknown slice type: *ast.LiteralType"],
   [`acl "x" {}`, "Failed to parse ACL rules: root.acl: unknown type for string *ast.ObjectList"],
   [`key "a" {`, "Failed to parse ACL rules: At 1:11: object expected closing RBRACE got: EOF"],
-  [`acl = 'read'`, "Failed to parse ACL rules: At 1:7: illegal char"],
+  [`acl = 'read'`, "Failed to parse ACL rules: At 1:7: illegal char (found '\\'')"],
   [`{"acl":,}`, "Failed to parse ACL rules: At 1:9: Expected object value, got unknown token: ,"],
 ])("%s is refused", (text, message) => {
   expect(() => parsePolicy(text)).toThrow(new RollcallError("request/refused", message));

@@ -10,7 +10,7 @@
  * - `acl { }` is refused. In Consul it closes the connection.
  */
 import { refused, RollcallError } from "../errors/index.ts";
-import { parseHcl, type MapValue, type Value } from "../encoding/hcl/index.ts";
+import { parseStoredHcl, type MapValue, type Value } from "../encoding/hcl/index.ts";
 import { goQuote } from "../encoding/go/index.ts";
 import { LimitError, LIMITS } from "../limits/index.ts";
 import {
@@ -103,9 +103,37 @@ export function parsePolicy(rules: string, syntax: RuleSyntax = "current"): Poli
   };
 }
 
+/**
+ * Finds the place at which `parsePolicy` stops reading the rules without an error, as it does after
+ * a missing comma in JSON. Stored policies keep that meaning, and new rules are refused.
+ *
+ * @returns `At 3:3: …`; undefined also for rules that `parsePolicy` refuses
+ */
+export function findCutInRules(rules: string): string | undefined {
+  // Servers check all stored policies. Native HCL ends early only at a lone CR or a last `=`.
+  if (!/^\s*\{|\r(?!\n)/.test(rules) && !rules.trimEnd().endsWith("=")) return undefined;
+  try {
+    return parseStoredHcl(rules).fault;
+  } catch (error) {
+    if (!(error instanceof RollcallError)) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Checks the rules that a client wants to store. Unchanged rules pass, so that the other fields of
+ * a stored policy can still be updated.
+ *
+ * @throws {RollcallError} `request/refused` if a part of the rules would be ignored
+ */
+export function requireUncutRules(rules: string, stored: string | undefined): void {
+  const cut = rules === stored ? undefined : findCutInRules(rules);
+  if (cut !== undefined) throw parseFailure(cut);
+}
+
 function parseDocument(rules: string): MapValue {
   try {
-    return parseHcl(rules);
+    return parseStoredHcl(rules).document;
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     throw parseFailure(error.message);

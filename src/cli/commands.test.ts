@@ -221,7 +221,10 @@ test("services register sends all fields of a check, and no token", async () => 
     files: { "web.json": JSON.stringify({ service: { name: "web", token: "t", check } }) },
     responses: [{ status: 200, body: "" }],
   });
-  expect(run).toMatchObject({ exitCode: 0, stderr: "" });
+  expect(run).toMatchObject({
+    exitCode: 0,
+    stderr: "Warning: ignoring the token in the file. Pass it with -token instead.\n",
+  });
   expect(JSON.parse(run.requests[0]?.body ?? "")).toEqual({
     Name: "web",
     Weights: { Passing: 1, Warning: 1 },

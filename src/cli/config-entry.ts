@@ -3,7 +3,8 @@
  * the service mesh.
  */
 import { decodeConfigEntry } from "../mesh/config-entries/index.ts";
-import { parseHcl, toPlain } from "../encoding/hcl/index.ts";
+import { parseHcl, toJsonValue } from "../encoding/hcl/index.ts";
+import { refused } from "../errors/index.ts";
 import {
   ENTRY_JSON,
   jsonEncoder,
@@ -22,7 +23,7 @@ import {
   type CommandContext,
 } from "./base/command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./base/flags.ts";
-import { decodeWithLine } from "./base/unmarshal-json.ts";
+import { unmarshalJson } from "./base/unmarshal-json.ts";
 
 const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 const kindFlag = flag("text", "kind", "Kind of config entry, such as service-defaults.");
@@ -32,6 +33,12 @@ function requireFlag(flags: CommandFlags, name: "kind" | "name"): string {
   const value = flags.text(name);
   if (value === "") throw new Failure(`Must specify the -${name} parameter`);
   return value;
+}
+
+/** HCL would merge two entries in one file into an entry that differs from both. */
+function refuseSecondValue(key: string): never {
+  const hint = /^(?:kind|name)$/i.test(key) ? ". A file can hold only one config entry" : "";
+  throw refused(`the key ${JSON.stringify(key)} appears twice${hint}`);
 }
 
 /**
@@ -44,8 +51,8 @@ async function readEntry(path: string, context: CommandContext): Promise<ConfigE
   const bytes = await prefixErrors("Failed to load data: Failed to read file", reading);
   const source = Buffer.from(bytes).toString("utf8");
   const decoding = async (): Promise<ConfigEntry> => {
-    if (source.trimStart().startsWith("{")) return decodeWithLine(source, decodeConfigEntry);
-    return decodeConfigEntry(JSON.stringify(toPlain(parseHcl(source))));
+    if (source.trimStart().startsWith("{")) return unmarshalJson(source, decodeConfigEntry);
+    return decodeConfigEntry(toJsonValue(parseHcl(source, refuseSecondValue)));
   };
   return await prefixErrors("Failed to decode config entry input", decoding());
 }
@@ -89,6 +96,9 @@ Usage: rollcall config write [options] FILE
       throw new Failure(
         "Must provide exactly one positional argument to specify the config entry to write",
       );
+    }
+    if (!flags.bool("cas") && flags.uint("modify-index") !== 0n) {
+      throw new Failure("Cannot specify -modify-index without -cas");
     }
     const entry = await readEntry(path, context);
     const title = `${entry.Kind}/${nameOf(entry)}`;

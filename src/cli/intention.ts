@@ -29,7 +29,7 @@ import {
 } from "./base/command.ts";
 import { flag, type CommandFlag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
-import { decodeWithLine } from "./base/unmarshal-json.ts";
+import { unmarshalJson } from "./base/unmarshal-json.ts";
 
 const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
@@ -53,7 +53,7 @@ const encodeIntention = jsonEncoder(
     ModifyIndex: int(),
   }),
 );
-const decodeIntention = jsonDecoder(Intention, { unknown: "ignore" });
+const decodeIntention = jsonDecoder(Intention, { unknown: "refuse" });
 
 const decisionOf = ({ Action, Permissions }: Intention): string => {
   const count = Permissions?.length ?? 0;
@@ -121,10 +121,15 @@ async function newIntentions(context: CommandContext): Promise<readonly Intentio
     throw new Failure("Only one of -allow or -deny may be specified.");
   }
   if (flags.bool("file")) {
+    const unused = ["allow", "deny", "meta"].find((name) => flags.has(name));
+    if (unused !== undefined) {
+      throw new Failure(`Error: -${unused} can't be combined with -file. Set it in the file.`);
+    }
+    if (args.length === 0) throw new Failure("Error: Must specify at least one file");
     const read = async (path: string): Promise<Intention> => {
       const file = path === "-" ? context.readStdin() : readNamedFile(path, context.platform.disk);
       const json = Buffer.from(await file).toString("utf8");
-      const intention = toLocalIntention(decodeWithLine(json, decodeIntention));
+      const intention = toLocalIntention(unmarshalJson(json, decodeIntention));
       if ((intention.Permissions ?? []).length === 0 && intention.JWT === null) return intention;
       throw refused(
         `cannot create L7 intention from file "${path}" using this CLI; use 'consul config write' instead`,

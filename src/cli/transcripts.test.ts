@@ -22,11 +22,18 @@ const comparableOutput = (command: string, stdout: string): unknown =>
 /** In this run, Consul removes a token's identity unasked. Rollcall needs a flag to do the same. */
 const REMOVES_IDENTITY = /^acl token update \S+ -description=Changed$/;
 
+/** In these runs, Consul ignores a part of the input. `documents.test.ts` has our results. */
+const IGNORES_INPUT =
+  /^(?:services (?:register (?:-(?:id|port)=\S+ web|both|nosvc)|deregister no(?:name|svc))|config write syntax|validate syn|intention create -file (?:bad|field))\./;
+/** Our additions to Consul's output: the place of a syntax error, and a warning. */
+const ADDED = / \(line \d+, column \d+\)|^Warning: ignoring the token .*\n/gm;
+
 const folder = new URL("testdata/", import.meta.url);
 const transcripts = readdirSync(folder)
   .map((name) => {
     const steps = parseTranscript(readFileSync(new URL(name, folder), "utf8"));
-    return { name, runs: listInvocations(steps).filter(({ isDirect }) => !isDirect) };
+    const runs = listInvocations(steps).filter(({ isDirect }) => !isDirect);
+    return { name, runs: runs.filter(({ command }) => !IGNORES_INPUT.test(command)) };
   })
   .filter(({ runs }) => runs.length > 0);
 
@@ -51,7 +58,7 @@ describe.each(transcripts)("$name", ({ runs }) => {
       })),
       exitCode: actual.exitCode,
       stdout: comparableOutput(run.command, withoutUsageTexts(actual.stdout)),
-      stderr: withoutUsageTexts(stderr),
+      stderr: withoutUsageTexts(stderr).replaceAll(ADDED, ""),
     }).toEqual({
       requests: exchanges.map(({ request, requestBody }) => ({
         request,

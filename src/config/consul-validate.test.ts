@@ -26,7 +26,12 @@ const differences = new Map(
 );
 
 /** Rollcall's additions to Consul's texts. */
-const ADDED = [/ \(did you mean [^)]*\)/g, / \(line \d+, column \d+\)/g];
+const ADDED = [
+  / \(did you mean [^)]*\)/g,
+  / \(found '.*\)/g,
+  / \(U\+[^)]*\)/g,
+  / \(line \d+, column \d+\)/g,
+];
 const withoutAdditions = (text: string): string =>
   ADDED.reduce((shorter, pattern) => shorter.replaceAll(pattern, ""), text);
 /** Consul prints unknown keys and warnings in random order. */

@@ -2,7 +2,7 @@
  * Decodes parsed documents to typed settings, with Consul's type checks and error texts.
  *
  * Values are not converted: "true" is not a boolean, and 5 is not a duration. Like in Consul there
- * are two exceptions: a number for an integer is truncated, and a list with one item is accepted as
+ * is one exception: a list with one item is accepted as
  * this item, since HCL blocks are lists. Keys are case-insensitive. Unknown keys are collected, so
  * that `unknownKeysError` can report all of them at once.
  */
@@ -12,6 +12,7 @@ import {
   goKindOf,
   goTypeOf,
   plainMap,
+  toJsonValue,
   toPlain,
   type MapValue,
   type OnRepeatedKey,
@@ -19,6 +20,7 @@ import {
   type PlainMap,
   type Value,
 } from "../encoding/hcl/index.ts";
+import { isRoundedInteger } from "../encoding/json/index.ts";
 
 type ScalarType = "string" | "bool" | "int" | "uint" | "uint32" | "uint64" | "float64";
 export type Shape =
@@ -94,11 +96,15 @@ function decodeError(errors: readonly string[]): RollcallError {
  */
 export function unknownKeysError(unknown: readonly UnknownKey[]): RollcallError | undefined {
   if (unknown.length === 0) return undefined;
+  // The body of an API request has the fields of a service at the top level.
+  const isApiBody = unknown.some(({ parent, key }) => parent === "" && key === "Name");
   return combineErrors(
     unknown.map(({ parent, key, known }) => {
       const prefix = parent === "" ? "" : `${parent}.`;
       const guess = suggest(key, known);
-      const hint = guess === undefined ? "" : ` (did you mean ${prefix}${guess}?)`;
+      const meant =
+        isApiBody && parent === "" ? 'to put it in a "service" block' : guess && prefix + guess;
+      const hint = meant === undefined ? "" : ` (did you mean ${meant}?)`;
       return `invalid config key ${prefix}${key}${hint}`;
     }),
   );
@@ -131,10 +137,25 @@ function decodeValue(given: Value, shape: Shape, path: string, context: Context)
       if (isMap(value, path, context)) return decodeStruct(value, shape, path, context);
       return null;
     case "any-map":
-      return isMap(value, path, context) ? toPlain(value) : null;
+      return isMap(value, path, context) ? decodeAny(value, path, context) : null;
     case "any":
-      return toPlain(value);
+      return decodeAny(value, path, context);
   }
+}
+
+function decodeAny(value: Value, path: string, context: Context): Plain {
+  // Config entries have their own decoder, which needs the numbers as they were typed.
+  if (path.startsWith("config_entries.")) return toJsonValue(value) as Plain;
+  for (const text of roundedIntegersIn(value)) {
+    context.errors.push(`'${path}' can't hold the number ${text}. Put it in quotes`);
+  }
+  return toPlain(value);
+}
+
+function roundedIntegersIn(value: Value): string[] {
+  if (value.kind === "map") return [...value.entries.values()].flatMap(roundedIntegersIn);
+  if (value.kind === "list") return value.items.flatMap(roundedIntegersIn);
+  return "text" in value && isRoundedInteger(value.text) ? [value.text] : [];
 }
 
 const isListShape = (shape: Shape): boolean =>
@@ -159,7 +180,9 @@ function decodeScalar(value: Value, type: ScalarType, path: string, context: Con
       context.errors.push(`cannot parse '${path}', ${number} overflows uint`);
       return null;
     }
-    return Math.trunc(value.value);
+    if (Number.isInteger(value.value)) return value.value;
+    context.errors.push(`cannot parse '${path}', ${value.text} is not a whole number`);
+    return null;
   }
   context.errors.push(
     `'${path}' expected type '${type}', got unconvertible type '${goTypeOf(value)}'`,
@@ -198,7 +221,9 @@ function decodeMap(value: Value, of: Shape, path: string, context: Context): Pla
 
 function isMap(value: Value, path: string, context: Context): value is MapValue {
   if (value.kind === "map") return true;
-  context.errors.push(`'${path}' expected a map, got '${goKindOf(value)}'`);
+  const [, single] = (value.kind === "list" && /\b(service|check)$/.exec(path)) || [];
+  const hint = single ? ` (did you mean "${single}s"? Use it to define more than one)` : "";
+  context.errors.push(`'${path}' expected a map, got '${goKindOf(value)}'${hint}`);
   return false;
 }
 

@@ -87,8 +87,8 @@ export async function loadConfigFiles(
 }
 
 /**
- * Loads the services and checks of configuration files, for `services register`. Ignores other
- * keys.
+ * Loads the services and checks of configuration files, for `services register`. It only names the
+ * other keys.
  */
 export async function loadDefinitions(
   paths: readonly string[],
@@ -96,6 +96,7 @@ export async function loadDefinitions(
 ): Promise<{
   services: readonly ServiceDefinition[];
   checks: readonly CheckDefinition[];
+  otherKeys: readonly string[];
   warnings: readonly string[];
 }> {
   const files = await readPaths(paths, undefined, disk);
@@ -110,7 +111,8 @@ export async function loadDefinitions(
   if (findings.errors.length > 0) throw combineErrors(findings.errors);
   const repeatedKeys = files.fragments.flatMap(({ warnings = [] }) => warnings);
   const warnings = [...files.warnings, ...repeatedKeys, ...repeatedIdWarnings(definitions)];
-  return { ...definitions, warnings };
+  const otherKeys = [...settings.given.keys()].filter((key) => !(key in definitions));
+  return { ...definitions, otherKeys, warnings };
 }
 
 interface Sources {

@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { RuntimeConfig } from "../config/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import { decodeKeyText } from "../encoding/go/index.ts";
+import { requireNoDroppedField } from "../encoding/json/index.ts";
 import type { Account } from "../limits/index.ts";
 import {
   checkJsonKeys,
@@ -230,8 +231,10 @@ export function estimateDecodedBytes(json: Uint8Array): number {
  * @throws {LimitError} , or the error of `decode`
  */
 export function decodeChecked<T>(body: Uint8Array, decode: (text: string) => T): T {
-  const value = decode(checkJsonKeys(decodeKeyText(body)));
+  const text = checkJsonKeys(decodeKeyText(body));
+  const value = decode(text);
   checkRequest(value, body.length, "write");
+  requireNoDroppedField(text);
   return value;
 }
 

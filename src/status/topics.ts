@@ -20,6 +20,7 @@ import {
 import { judgeDatacenters, judgePeers, judgeReplication } from "./link-topics.ts";
 import { judgeMembers } from "./members-topic.ts";
 import { judgeNotifications } from "./notifications-topic.ts";
+import { judgePolicies } from "./policies-topic.ts";
 import { judgeBackups, judgeCertificates, judgeDisks, judgeQuota } from "./resource-topics.ts";
 import { judgeRollouts } from "./rollouts-topic.ts";
 import { judgeServers } from "./servers-topic.ts";
@@ -59,6 +60,7 @@ const JUDGES: Readonly<
   Backups: judgeBackups,
   Certificates: judgeCertificates,
   Tokens: judgeTokens,
+  Policies: judgePolicies,
   Quota: judgeQuota,
   Disks: judgeDisks,
   Datacenters: judgeDatacenters,

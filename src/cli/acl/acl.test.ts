@@ -81,7 +81,7 @@ test.each([
   ["acl templated-policy preview", "Must specify either the -name or -file parameters"],
   [
     "acl auth-method create -name=m -type=jwt -config={}x",
-    "Error parsing JSON configuration file: invalid character 'x' after top-level value",
+    "Error parsing JSON configuration file: invalid character 'x' after top-level value (line 1, column 3)",
   ],
 ])("%s: %s", async (command, message) => {
   expect(await run(command)).toMatchObject({ exitCode: 1, stderr: `${message}\n`, requests: [] });

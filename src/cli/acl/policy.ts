@@ -1,4 +1,6 @@
 /** `rollcall acl policy`: creates, reads, updates, lists and deletes policies. */
+import { findCutInRules, requireUncutRules } from "../../acl/index.ts";
+import { messageOf } from "../../errors/index.ts";
 import { findIneffectiveDenials, findIneffectiveRules } from "../../status/index.ts";
 import {
   Failure,
@@ -50,17 +52,25 @@ const readRules = (context: CommandContext): Promise<string> =>
 
 /** The servers accept rules that they ignore, because existing policies contain such rules. */
 function warnAboutRules({ stderr }: CommandContext, rules: string): void {
+  const cut = findCutInRules(rules);
+  if (cut !== undefined) stderr(`Warning: the rules are cut short. ${cut}\n`);
   for (const { line, text } of findIneffectiveRules(rules)) {
     stderr(`Warning: line ${line} of the rules: ${text}\n`);
   }
 }
 
 /**
- * Returns the rules, unless they would allow what their author means to deny.
+ * Returns the rules, unless they would allow what their author means to deny. The servers of Consul
+ * and of earlier releases accept rules that are cut short, so the command checks that too.
  *
  * @throws {Failure}
  */
-function requireEffectiveDenials(rules: string): string {
+function requireEffectiveDenials(rules: string, stored?: string): string {
+  try {
+    requireUncutRules(rules, stored);
+  } catch (error) {
+    throw new Failure(`The policy was not saved. ${messageOf(error)}`);
+  }
   const lines = findIneffectiveDenials(rules).map(({ line, text }) => `  line ${line}: ${text}`);
   if (lines.length === 0) return rules;
   throw new Failure(
@@ -137,7 +147,7 @@ Usage: rollcall acl policy update [options]
       Description: flags.has("description")
         ? flags.text("description")
         : (current?.Description ?? ""),
-      Rules: requireEffectiveDenials(rules ?? current?.Rules ?? ""),
+      Rules: requireEffectiveDenials(rules ?? current?.Rules ?? "", current?.Rules),
       Datacenters: datacentersIn(context) ?? current?.Datacenters ?? null,
       Hash: null,
       CreateIndex: 0,

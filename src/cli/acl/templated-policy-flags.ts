@@ -4,6 +4,7 @@
  */
 import { refused } from "../../errors/index.ts";
 import { parseHcl, toPlain, type Plain } from "../../encoding/hcl/index.ts";
+import { refuseRepeatedKey } from "../../encoding/json/index.ts";
 import type { AclTemplatedPolicy } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { Failure, prefixErrors, readNamedFile, type CommandContext } from "../base/command.ts";
@@ -116,7 +117,7 @@ async function readTemplatedPolicyFile(
   disk: Disk,
 ): Promise<readonly AclTemplatedPolicy[]> {
   const text = Buffer.from(await readNamedFile(path, disk)).toString("utf8");
-  return entriesOf(toPlain(parseHcl(text))).flatMap(([keyword, templates]) => {
+  return entriesOf(toPlain(parseHcl(text, refuseRepeatedKey))).flatMap(([keyword, templates]) => {
     if (keyword !== "TemplatedPolicy") throw refused(`unknown block ${keyword}`);
     return entriesOf(templates).flatMap(([TemplateName, blocks]) =>
       (Array.isArray(blocks) ? (blocks as readonly Plain[]) : [blocks]).map((block) => ({
@@ -131,5 +132,6 @@ async function readTemplatedPolicyFile(
 /** Returns the entries of a map, or of a list of maps: repeated blocks are a list. */
 function entriesOf(value: Plain): readonly (readonly [string, Plain])[] {
   if (Array.isArray(value)) return (value as readonly Plain[]).flatMap(entriesOf);
-  return typeof value === "object" && value !== null ? Object.entries(value) : [];
+  if (typeof value === "object") return Object.entries(value ?? {});
+  throw refused(`expected a block, not ${JSON.stringify(value)}`);
 }

@@ -19,6 +19,7 @@ import {
   type Command,
   type CommandContext,
 } from "../base/command.ts";
+import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { confirmTarget, confirmTargetFlag } from "../api/confirm-target.ts";
 import { retryEdit } from "../api/retry-edit.ts";
 import { printable } from "../output/table.ts";
@@ -154,7 +155,8 @@ async function defineQuery(
 
   const path = flags.text("file");
   const reading = read(context);
-  const file = await prefixErrors(`Error reading ${path}`, reading.then(decodeQuery));
+  const decoding = reading.then((json) => unmarshalJson(json, decodeQuery));
+  const file = await prefixErrors(`Error reading ${path}`, decoding);
   const { ID, Name } = base;
   if (file.Name !== "" && file.Name !== Name) {
     throw new Failure(`The file defines the "${file.Name}" query, not "${Name}"`);

@@ -72,5 +72,5 @@ test.each([
 });
 
 test.each(["", 'services = [{ name = "a" }, { name = "b" }]'])("refuses the file %j", (file) =>
-  expect(define("-port=80", file)).rejects.toThrow("must define exactly one service"),
+  expect(define("-port=80", file)).rejects.toThrow(file ? "exactly one service" : "no service"),
 );

@@ -3,7 +3,7 @@ import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { readServiceFiles } from "./registration.ts";
+import { idOf, readDefinitions } from "./registration.ts";
 
 export const servicesDeregister: Command = {
   name: "services deregister",
@@ -30,11 +30,14 @@ Usage: rollcall services deregister [options] [FILE...]
     if (args.length > 0 && id !== "") {
       throw new Failure("Service deregistration requires arguments or -id, not both.");
     }
-    const services = id === "" ? await readServiceFiles(args, context) : [{ ID: id, Name: "" }];
+    const { services } =
+      id === "" ? await readDefinitions(args, context) : { services: [{ ID: id, Name: "" }] };
+    if (services.some((service) => idOf(service) === "")) {
+      throw new Failure("Error: a service in these files has neither an ID nor a name");
+    }
     using api = await createApiClient(context);
     for (const service of services) {
-      const serviceId = service.ID || service.Name;
-      if (serviceId === "") continue;
+      const serviceId = idOf(service);
       await prefixErrors(
         `Error deregistering service ${JSON.stringify(service.Name)}`,
         api.call("PUT /v1/agent/service/deregister/:service", { path: serviceId }),

@@ -17,6 +17,19 @@ import {
   type Registration,
 } from "./registration.ts";
 
+/** The flags that define a service in place of a file. */
+const serviceFlags = [
+  ...instanceFlags({ id: "the name", check: "no check", checkHost: "127.0.0.1" }),
+  flag("text", "kind", "Kind of service, such as connect-proxy. Default: a regular service."),
+  flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
+  flag(
+    "text",
+    "socket",
+    "Unix socket that the service listens on, instead of an address and port.",
+  ),
+  flag("pairs", "tagged-address", "Additional address, as name=host:port. May be repeated."),
+];
+
 export const servicesRegister: Command = {
   name: "services register",
   usage: `
@@ -32,20 +45,7 @@ Usage: rollcall services register [options] [FILE...]
   With -check, the agent probes the instance every 5 seconds, and lookups return
   it once a probe succeeds. Without a check, the instance is considered healthy
   even if nothing is listening on its port.`,
-  flags: [
-    ...clientFlags,
-    ...serverFlags,
-    ...scopeFlags,
-    ...instanceFlags({ id: "the name", check: "no check", checkHost: "127.0.0.1" }),
-    flag("text", "kind", "Kind of service, such as connect-proxy. Default: a regular service."),
-    flag("pairs", "meta", "Metadata, as key=value. May be repeated."),
-    flag(
-      "text",
-      "socket",
-      "Unix socket that the service listens on, instead of an address and port.",
-    ),
-    flag("pairs", "tagged-address", "Additional address, as name=host:port. May be repeated."),
-  ],
+  flags: [...clientFlags, ...serverFlags, ...scopeFlags, ...serviceFlags],
   async run(context) {
     const { args, flags, stdout } = context;
     if (args.length === 0 && flags.text("name") === "") {
@@ -54,14 +54,17 @@ Usage: rollcall services register [options] [FILE...]
     if (args.length > 0 && flags.text("name") !== "") {
       throw new Failure("Service registration requires arguments or -id, not both.");
     }
-    if (args.length > 0 && (flags.has("check") || flags.has("weight"))) {
-      throw new Failure('-check and -weight require -name. In a file, set "check" and "weights".');
+    const given = serviceFlags.flatMap(({ name }) => (flags.has(name) ? `-${name}` : []));
+    if (args.length > 0 && given.length > 0) {
+      throw new Failure(
+        `${given.join(", ")} can't be combined with a file. These flags require -name, so set their values in the file instead.`,
+      );
     }
 
     const services =
       args.length === 0
         ? [registrationFrom(flags)]
-        : (await readServiceFiles(args, context)).map(toRegistration);
+        : (await readServiceFiles(args, context, { hasAgentIds: true })).map(toRegistration);
     using api = await createApiClient(context);
     for (const service of services) {
       await prefixErrors(

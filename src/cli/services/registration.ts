@@ -1,9 +1,11 @@
 /** Service definitions from configuration files, and their registration through the HTTP API. */
+import { groupBy } from "../../collections/index.ts";
 import { loadDefinitions } from "../../config/index.ts";
 import { hostPort } from "../../platform/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import {
   bool,
+  checksOfService,
   duration,
   int,
   jsonDecoder,
@@ -27,24 +29,66 @@ import {
 import { Failure, type CommandContext } from "../base/command.ts";
 import type { CheckTarget } from "./instance-flags.ts";
 
+type Definitions = Awaited<ReturnType<typeof loadDefinitions>>;
+
 /**
- * Returns the services in configuration files, in the order in which an agent registers them. The
- * other settings must be valid, and are ignored. Prints the files that it skips to stderr.
+ * Returns the definitions in configuration files, in the order in which an agent registers them.
+ * Warns about the parts that only an agent uses, because the files may be its own.
  *
- * @throws {Failure} `Error: failed to parse web.hcl: At 2:2: …`
+ * @throws {Failure} `Error: failed to parse web.hcl: At 2:2: …`, or if the files have no service
+ */
+export async function readDefinitions(
+  paths: readonly string[],
+  { platform, stderr }: CommandContext,
+): Promise<Definitions> {
+  const definitions = await loadDefinitions(paths, platform.disk).catch((error: unknown) => {
+    throw error instanceof RollcallError ? new Failure(`Error: ${messageOf(error)}`) : error;
+  });
+  const { services, otherKeys, warnings } = definitions;
+  for (const warning of warnings) stderr(`${warning}\n`);
+  if (services.length === 0) {
+    const verb = paths.length === 1 ? "defines" : "define";
+    throw new Failure(`Error: ${paths.join(", ")} ${verb} no service. Add a "service" block.`);
+  }
+  if (otherKeys.length > 0) stderr(`Warning: ignoring agent settings: ${otherKeys.join(", ")}\n`);
+  return definitions;
+}
+
+export const idOf = ({ ID, Name }: Pick<ServiceDefinition, "ID" | "Name">): string => ID || Name;
+
+/**
+ * Returns the services in configuration files, each with the checks that stand beside it. One
+ * request then registers both, so the service is never healthy for lack of its check.
+ *
+ * @param hasAgentIds whether such checks get the IDs that an agent gives them when it loads the
+ *   files. Otherwise their default IDs follow from the ID under which the service is registered.
+ * @throws {Failure} as `readDefinitions` does, or if a check belongs to none of the services
  */
 export async function readServiceFiles(
   paths: readonly string[],
-  { platform, stderr }: CommandContext,
+  context: CommandContext,
+  { hasAgentIds = false } = {},
 ): Promise<readonly ServiceDefinition[]> {
-  try {
-    const { services, warnings } = await loadDefinitions(paths, platform.disk);
-    for (const warning of warnings) stderr(`${warning}\n`);
-    return services;
-  } catch (error) {
-    if (!(error instanceof RollcallError)) throw error;
-    throw new Failure(`Error: ${messageOf(error)}`);
+  const { services, checks } = await readDefinitions(paths, context);
+  const ids = new Set(services.map(idOf));
+  const stray = checks.find(({ ServiceID }) => ServiceID === "" || !ids.has(ServiceID));
+  if (stray !== undefined) {
+    throw new Failure(
+      `Error: the ${JSON.stringify(stray.CheckID || stray.Name)} check belongs to no service in these files. Move it into a "service" block, or set its service_id. To define a node check, use the agent's configuration.`,
+    );
   }
+  if ([...services, ...services.flatMap(checksOfService), ...checks].some(({ Token }) => Token)) {
+    context.stderr("Warning: ignoring the token in the file. Pass it with -token instead.\n");
+  }
+
+  const checksById = groupBy(checks, ({ ServiceID }) => ServiceID);
+  return services.map((service) => {
+    const beside = checksById.get(idOf(service));
+    if (beside === undefined) return service;
+    if (!hasAgentIds) return { ...service, Checks: [...(service.Checks ?? []), ...beside] };
+    const named = beside.map((check) => ({ ...check, CheckID: check.CheckID || check.Name }));
+    return { ...service, Check: null, Checks: [...checksOfService(service), ...named] };
+  });
 }
 
 const goDuration = omitEmpty(duration({ output: "string" }));

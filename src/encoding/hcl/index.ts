@@ -1,10 +1,11 @@
-export { parseHcl } from "./parse-hcl.ts";
+export { parseHcl, parseStoredHcl } from "./parse-hcl.ts";
 export { parseJson } from "./parse-json.ts";
 export {
   goKindOf,
   goTypeOf,
   isPlainMap,
   plainMap,
+  toJsonValue,
   toPlain,
   type MapValue,
   type OnRepeatedKey,

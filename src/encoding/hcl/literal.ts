@@ -7,9 +7,10 @@ const CODE_ESCAPE = /^(?:([0-7]{3})|x([0-9A-Fa-f]{2})|u([0-9A-Fa-f]{4})|U([0-9A-
 /**
  * Returns the value of a quoted string literal.
  *
+ * @param hasInterpolation whether the text inside `${ … }` stays as it is, with its backslashes
  * @returns undefined for an invalid string literal
  */
-export function unquote(quoted: string): string | undefined {
+export function unquote(quoted: string, hasInterpolation = true): string | undefined {
   if (quoted.length < 2 || !quoted.startsWith('"') || !quoted.endsWith('"')) return undefined;
   const body = quoted.slice(1, -1);
   // A text that grows by `+=` keeps 32 bytes for each part.
@@ -17,7 +18,7 @@ export function unquote(quoted: string): string | undefined {
   let braces = 0;
   for (let i = 0; i < body.length; i++) {
     const char = body[i] ?? "";
-    if (braces === 0 && char === "$" && body[i + 1] === "{") {
+    if (hasInterpolation && braces === 0 && char === "$" && body[i + 1] === "{") {
       braces = 1;
       parts.push("${");
       i++;
@@ -74,10 +75,10 @@ export function heredocText(token: string): string {
 export function numberValue(text: string, kind: "int" | "float"): Value | string {
   if (kind === "int") {
     const { value, error } = parseInt64(text);
-    return error ?? { kind, value: Number(value) };
+    return error ?? { kind, value: Number(value), text };
   }
   const value = Number(text);
-  if (Number.isFinite(value)) return { kind, value };
+  if (Number.isFinite(value)) return { kind, value, text };
   const reason = Number.isNaN(value) ? "invalid syntax" : "value out of range";
   return `strconv.ParseFloat: parsing ${goQuote(text)}: ${reason}`;
 }

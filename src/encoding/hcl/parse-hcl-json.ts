@@ -3,17 +3,21 @@
  * JSON:
  *
  * - A repeated key adds a value like a repeated block, so a policy may have two rules for one name.
- * - The document ends with its first object. It may lack closing braces, or have trailing commas.
+ * - It may have trailing commas.
  * - Strings have the escapes of HCL.
  *
- * Policies that Consul has stored may depend on this.
+ * HCL also ends an object at any token that is not a comma, and the document with its first object.
+ * Stored policies may depend on that, so the parser does the same, and returns the place as a
+ * fault.
  */
-import { invalidConfig, type RollcallError } from "../../errors/index.ts";
+import { invalidConfig, messageOf, type RollcallError } from "../../errors/index.ts";
 import { numberValue, unquote } from "./literal.ts";
 import {
+  illegalCharacter,
   mergeRepeated,
   NESTING_MAX,
   NULL,
+  type LenientDocument,
   type MapValue,
   type OnRepeatedKey,
   type Value,
@@ -22,6 +26,8 @@ import {
 /** Matches the next token, and captures a punctuation mark, a string, a number or a word. */
 const TOKEN =
   /[ \t\r\n]*(?:([{}[\]:,])|("[^"\\\n]*(?:\\[^\n][^"\\\n]*)*")|(-?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d*)?)|(true|false|null)(?!\w)|$)/y;
+
+const SPACE = /[ \t\r\n]*/y;
 
 type TokenType =
   | "{"
@@ -41,7 +47,7 @@ type TokenType =
  *
  * @throws {RollcallError} `config/invalid`, with the text of HCL's parser
  */
-export function parseHclJson(text: string, onRepeatedKey?: OnRepeatedKey): MapValue {
+export function parseHclJson(text: string, onRepeatedKey?: OnRepeatedKey): LenientDocument {
   return new Parser(text, onRepeatedKey).document();
 }
 
@@ -55,15 +61,21 @@ class Parser {
   #depth = 0;
   #type: TokenType = "EOF";
   #text = "";
+  #fault: string | undefined = undefined;
 
   constructor(source: string, onRepeatedKey: OnRepeatedKey | undefined) {
     this.#onRepeatedKey = onRepeatedKey;
     this.#source = source;
   }
 
-  document(): MapValue {
+  document(): LenientDocument {
     this.#scan();
-    return this.#object();
+    const document = this.#object();
+    const rest = this.#skipSpace();
+    if (rest < this.#source.length) {
+      this.#noteFault(rest, "the document has ended, so the rest would be ignored");
+    }
+    return { document, fault: this.#fault };
   }
 
   /**
@@ -74,19 +86,28 @@ class Parser {
     this.#enter();
     const entries = new Map<string, Value>();
     try {
-      do this.#item(entries);
-      while (this.#scan() === ",");
+      while (this.#item(entries) && this.#scan() === ",");
+      if (this.#type !== "}" && this.#type !== "EOF") {
+        this.#noteFault(this.#tokenStart(), "expected ',' or '}', so the rest would be ignored");
+      }
     } catch (error) {
-      if (!(error instanceof EndOfFile) && this.#type !== "}") throw error;
+      if (this.#type === "}") {
+        this.#noteFault(this.#tokenStart(), "the key before this '}' has no complete value");
+      } else if (!(error instanceof EndOfFile)) throw error;
+    }
+    if (this.#type === "EOF") {
+      this.#noteFault(this.#offset, "the document ends without its closing '}'");
     }
     this.#depth--;
     return { kind: "map", entries };
   }
 
-  #item(into: Map<string, Value>): void {
+  /** Parses a key and its value. Returns false at the end of the object. */
+  #item(into: Map<string, Value>): boolean {
+    const start = this.#skipSpace();
     const keys: string[] = [];
     while (this.#scan() === "STRING") keys.push(this.#string());
-    if (this.#type === "EOF") throw new EndOfFile();
+    if (this.#type === "EOF" || (this.#type === "}" && keys.length === 0)) return false;
     if (this.#type !== ":" || keys.length === 0) {
       throw this.#failure(`expected: STRING got: ${this.#describeToken()}`);
     }
@@ -100,8 +121,13 @@ class Parser {
       this.#value(),
     );
     const merged = mergeRepeated(into.get(name), value) ?? value;
-    if (merged === value && into.has(name)) this.#onRepeatedKey?.(name);
+    try {
+      if (merged === value && into.has(name)) this.#onRepeatedKey?.(name);
+    } catch (error) {
+      throw this.#illegal(messageOf(error), start);
+    }
     into.set(name, merged);
+    return true;
   }
 
   #value(): Value {
@@ -143,14 +169,16 @@ class Parser {
 
   #string(): string {
     const quoted = this.#text;
-    const text = quoted.includes("\\") ? unquote(quoted) : quoted.slice(1, -1);
+    if (!quoted.includes("\\")) return quoted.slice(1, -1);
+    // JSON has no `${ … }`, but 3.0.0 accepted any escape inside one, and may have stored it.
+    const text = unquote(quoted, false) ?? unquote(quoted);
     if (text === undefined) throw this.#illegal("illegal char escape");
     return text;
   }
 
   #number(): Value {
     const isFloat = /[.eE]/.test(this.#text);
-    if (isFloat) return { kind: "float", value: Number.parseFloat(this.#text) };
+    if (isFloat) return { kind: "float", value: Number.parseFloat(this.#text), text: this.#text };
     if (/^-?0\d/.test(this.#text)) throw this.#illegal("numbers cannot start with 0");
     const value = numberValue(this.#text, "int");
     if (typeof value === "string") throw invalidConfig(value);
@@ -160,7 +188,10 @@ class Parser {
   #scan(): TokenType {
     TOKEN.lastIndex = this.#offset;
     const match = TOKEN.exec(this.#source);
-    if (match === null) throw this.#illegal("illegal char");
+    if (match === null) {
+      const at = this.#skipSpace();
+      throw this.#illegal(illegalCharacter(this.#source.codePointAt(at) ?? 0), at);
+    }
     this.#offset = TOKEN.lastIndex;
     const [, mark, string, number, word] = match;
     this.#text = mark ?? string ?? number ?? word ?? "";
@@ -169,6 +200,17 @@ class Parser {
     else if (number !== undefined) this.#type = "NUMBER";
     else this.#type = word === undefined ? "EOF" : "WORD";
     return this.#type;
+  }
+
+  /** Returns the offset of the next token. */
+  #skipSpace(): number {
+    SPACE.lastIndex = this.#offset;
+    SPACE.test(this.#source);
+    return SPACE.lastIndex;
+  }
+
+  #tokenStart(): number {
+    return this.#offset - this.#text.length;
   }
 
   #describeToken(): string {
@@ -181,14 +223,22 @@ class Parser {
   }
 
   /** Returns an error that #object does not accept as the end of an object. */
-  #illegal(reason: string): RollcallError {
+  #illegal(reason: string, offset = this.#offset): RollcallError {
     this.#type = "ILLEGAL";
-    return this.#failure(reason);
+    return this.#failure(reason, offset);
   }
 
-  #failure(reason: string): RollcallError {
-    const lines = this.#source.slice(0, this.#offset).split("\n");
+  #failure(reason: string, offset = this.#offset): RollcallError {
+    return invalidConfig(this.#withPosition(offset, reason));
+  }
+
+  #noteFault(offset: number, reason: string): void {
+    this.#fault ??= this.#withPosition(offset, reason);
+  }
+
+  #withPosition(offset: number, reason: string): string {
+    const lines = this.#source.slice(0, offset).split("\n");
     const column = (lines.at(-1) ?? "").length + 1;
-    return invalidConfig(`At ${lines.length}:${column}: ${reason}`);
+    return `At ${lines.length}:${column}: ${reason}`;
   }
 }

@@ -14,7 +14,7 @@ const plain = (text: string): unknown => structuredClone(toPlain(parseHcl(text))
 test.each<[text: string, value: unknown]>([
   ["", {}],
   ["a = 1", { a: 1 }],
-  ["a = -1 b = 0x1F c = 017 d = 0 e = -0x10", { a: -1, b: 31, c: 15, d: 0, e: -16 }],
+  ["a = -1 b = 0x1F c = 15 d = 0 e = -0x10", { a: -1, b: 31, c: 15, d: 0, e: -16 }],
   ["a = 1.5 b = -2.5e3 c = 1e-2 d = .5 e = 2.", { a: 1.5, b: -2500, c: 0.01, d: 0.5, e: 2 }],
   ["a = true b = false", { a: true, b: false }],
   ["a = 1, b = 2\nc = 3", { a: 1, b: 2, c: 3 }],

@@ -7,7 +7,7 @@
  * An object is a list with one map. Repeated blocks add maps to this list. A label (`service "web"
  * { }`) becomes a map that contains the object.
  */
-import { invalidConfig, RollcallError } from "../../errors/index.ts";
+import { invalidConfig, messageOf, RollcallError } from "../../errors/index.ts";
 import { HclScanner, type Token, type TokenType } from "./scan.ts";
 import { heredocText, numberValue, unquote } from "./literal.ts";
 import { parseHclJson } from "./parse-hcl-json.ts";
@@ -17,6 +17,7 @@ import {
   mergeRepeated,
   NESTING_MAX,
   NULL,
+  type LenientDocument,
   type ListValue,
   type MapValue,
   type OnRepeatedKey,
@@ -25,12 +26,25 @@ import {
 } from "./value.ts";
 
 /**
- * Parses an HCL document.
+ * Parses an HCL document that a person has written.
  *
  * @returns the top-level map
- * @throws {RollcallError} `config/invalid`: `At 1:7: …`
+ * @throws {RollcallError} `config/invalid`: `At 1:7: …`, also for text that Consul would ignore or
+ *   misread
  */
 export function parseHcl(text: string, onRepeatedKey?: OnRepeatedKey): MapValue {
+  const { document, fault } = parseStoredHcl(text, onRepeatedKey);
+  if (fault !== undefined) throw invalidConfig(fault);
+  return document;
+}
+
+/**
+ * Parses a document that Consul or an earlier release may have accepted, with the meaning that it
+ * had there.
+ *
+ * @throws {RollcallError} `config/invalid`: `At 1:7: …`
+ */
+export function parseStoredHcl(text: string, onRepeatedKey?: OnRepeatedKey): LenientDocument {
   if (text.length > DOCUMENT_MAX_CHARS) {
     throw invalidConfig(`document is longer than ${DOCUMENT_MAX_CHARS} characters`);
   }
@@ -52,20 +66,21 @@ class Parser {
    * in Consul.
    */
   #numberError: string | undefined = undefined;
+  #fault: string | undefined = undefined;
 
   constructor(text: string, onRepeatedKey: OnRepeatedKey | undefined) {
     this.#onRepeatedKey = onRepeatedKey;
     this.#scanner = new HclScanner(text);
   }
 
-  document(): MapValue {
+  document(): LenientDocument {
     try {
       const items = this.#items("document");
       this.#reportScanError();
       if (this.#numberError !== undefined) {
         throw invalidConfig(this.#numberError);
       }
-      return items;
+      return { document: items, fault: this.#fault };
     } catch (error) {
       this.#reportScanError();
       throw error;
@@ -101,7 +116,12 @@ class Parser {
         `key '${path}' expected start of object ('{') or assignment ('=')`,
       );
     }
-    const value = type === "ASSIGN" ? this.#value(this.#scan()) : this.#object();
+    const start = keys[0] ?? this.#token;
+    if (type === "ASSIGN" && this.#scan().type === "EOF") {
+      this.#noteFault(start.position, `the key ${JSON.stringify(start.text)} has no value`);
+      throw new EndOfFile();
+    }
+    const value = type === "ASSIGN" ? this.#value(this.#token) : this.#object();
     const [first, ...labels] = keys.map((key) => this.#keyText(key));
     const labeled = labels.reduceRight<Value>(
       (inner, label) => blocks({ kind: "map", entries: new Map([[label, inner]]) }),
@@ -112,7 +132,11 @@ class Parser {
     if (merged === undefined) {
       throw parseError(position, "key has both a single value and an object or a list");
     }
-    if (merged === labeled && into.has(name)) this.#onRepeatedKey?.(name);
+    try {
+      if (merged === labeled && into.has(name)) this.#onRepeatedKey?.(name);
+    } catch (error) {
+      throw parseError(start.position, messageOf(error));
+    }
     into.set(name, merged);
   }
 
@@ -142,7 +166,6 @@ class Parser {
     if (literal !== undefined) return literal;
     if (token.type === "LBRACE") return this.#object();
     if (token.type === "LBRACK") return this.#list();
-    if (token.type === "EOF") throw new EndOfFile();
     const { line, column } = token.position;
     throw parseError(
       token.position,
@@ -160,6 +183,10 @@ class Parser {
     if (type === "STRING") return { kind: "string", value: this.#stringText(text, position) };
     if (type === "HEREDOC") return { kind: "string", value: heredocText(text) };
     if (type !== "NUMBER" && type !== "FLOAT") return undefined;
+    if (type === "NUMBER" && /^-?0\d/.test(text)) {
+      const remedy = "Remove the zero, or put the value in quotes if it is text";
+      this.#noteFault(position, `${text} has a leading zero, which makes it octal. ${remedy}`);
+    }
     const value = numberValue(text, type === "FLOAT" ? "float" : "int");
     if (typeof value !== "string") return value;
     this.#numberError ??= value;
@@ -240,9 +267,19 @@ class Parser {
       this.#pushedBack = false;
       return this.#token;
     }
-    do this.#token = this.#scanner.scan();
-    while (this.#token.type === "COMMENT");
-    return this.#token;
+    for (;;) {
+      this.#token = this.#scanner.scan();
+      const { type, text, position } = this.#token;
+      if (type !== "COMMENT") return this.#token;
+      if (!text.startsWith("/*") && text.trimEnd().includes("\r")) {
+        const reason = "this comment hides the next line, because its line ends with only CR";
+        this.#noteFault(position, `${reason}. Save the file with LF or CRLF line endings`);
+      }
+    }
+  }
+
+  #noteFault(position: Position, reason: string): void {
+    this.#fault ??= `${formatPosition(position)}: ${reason}`;
   }
 
   #reportScanError(): void {

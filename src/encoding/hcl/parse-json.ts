@@ -59,5 +59,5 @@ function numberOf(json: number | JsonNumber): Value {
   if (!Number.isFinite(value)) {
     throw invalidConfig(`json: cannot unmarshal number ${text} into Go value of type float64`);
   }
-  return { kind: "float", value };
+  return { kind: "float", value, text };
 }

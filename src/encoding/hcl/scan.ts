@@ -4,7 +4,7 @@
  * Like HCL's own scanner, it continues after an error. The parser reports the last error found
  * before it stops, so the position of an unterminated string is the end of the file.
  */
-import type { Position } from "./value.ts";
+import { illegalCharacter, type Position } from "./value.ts";
 
 export type TokenType =
   | "ILLEGAL"
@@ -120,7 +120,7 @@ export class HclScanner {
         this.#next();
         return this.#number();
       default:
-        this.#fail("illegal char");
+        this.#fail(illegalCharacter(char.codePointAt(0) ?? 0));
         return "ILLEGAL";
     }
   }

@@ -5,9 +5,12 @@
  * and floats (JSON numbers are always floats), and between lists of HCL blocks (`a { }` is a list
  * with one map) and lists in brackets.
  */
+import { describeCharacter, JsonNumber, type JsonValue } from "../json/index.ts";
+
 export type Value =
   | Readonly<{ kind: "string"; value: string }>
-  | Readonly<{ kind: "int" | "float"; value: number }>
+  /** `text` is the number as it was typed: 1.10 has the value 1.1. */
+  | Readonly<{ kind: "int" | "float"; value: number; text: string }>
   | Readonly<{ kind: "bool"; value: boolean }>
   | Readonly<{ kind: "null" }>
   | ListValue
@@ -45,6 +48,19 @@ export interface Position {
 
 export const formatPosition = ({ line, column }: Position): string => `At ${line}:${column}`;
 
+/** Returns HCL's error text for a character that starts no token, followed by that character. */
+export function illegalCharacter(code: number): string {
+  const { quoted, note } = describeCharacter(code);
+  return `illegal char (found ${quoted}${note === undefined ? "" : `, ${note}`})`;
+}
+
+/** A document as Consul reads it. */
+export interface LenientDocument {
+  readonly document: MapValue;
+  /** The first place where text was ignored or misread, and the reason: `At 3:3: …`. */
+  readonly fault: string | undefined;
+}
+
 /** Returns the Go type of the decoded value. */
 export function goTypeOf(value: Value): string {
   switch (value.kind) {
@@ -77,28 +93,42 @@ export function plainMap(entries: Iterable<readonly [string, Plain]>): PlainMap 
 }
 
 /** Converts a list with a single HCL block to its map. */
-export function toPlain(value: Value): Plain {
+export const toPlain = (value: Value): Plain => convert(value, (number) => number) as Plain;
+
+function convert(value: Value, numberOf: (value: number, text: string) => JsonValue): JsonValue {
   switch (value.kind) {
     case "null":
       return null;
     case "list": {
       const [only] = value.items;
       if (value.from === "blocks" && value.items.length === 1 && only !== undefined) {
-        return toPlain(only);
+        return convert(only, numberOf);
       }
-      return value.items.map(toPlain);
+      return value.items.map((item) => convert(item, numberOf));
     }
     case "map":
-      return plainMap([...value.entries].map(([key, item]) => [key, toPlain(item)] as const));
-    case "string":
+      return plainMap(
+        [...value.entries].map(([key, item]) => [key, convert(item, numberOf) as Plain] as const),
+      );
     case "int":
     case "float":
+      return numberOf(value.value, value.text);
+    case "string":
     case "bool":
       return value.value;
   }
 }
 
-/** Called for a key whose value replaces an earlier one in the same object. */
+/** Converts like `toPlain`, but keeps the text of each number that would be printed differently. */
+export const toJsonValue = (value: Value): JsonValue =>
+  convert(value, (number, text) =>
+    Number.isSafeInteger(number) && String(number) === text ? number : new JsonNumber(text),
+  );
+
+/**
+ * Called for a key whose value replaces an earlier one in the same object. If it throws, the parser
+ * adds the key's position to the error.
+ */
 export type OnRepeatedKey = (key: string) => void;
 
 /**

@@ -1,2 +1,3 @@
 /** Parses JSON as Go does. The codecs for records are in model/json. */
 export * from "./parse.ts";
+export { describeCharacter } from "./describe-character.ts";

@@ -104,7 +104,7 @@ describe("rejects with Go's error text", () => {
     ['"\\u12x4"', "invalid character 'x' in \\u hexadecimal character escape"],
     ['"a\nb"', "invalid character '\\n' in string literal"],
     ['"a\u0001"', "invalid character '\\x01' in string literal"],
-    ["é", "invalid character 'Ã' looking for beginning of value"],
+    ["é", "invalid character 'é' looking for beginning of value (U+00E9)"],
     ["\\", "invalid character '\\\\' looking for beginning of value"],
   ])("%j: %s", (text, message) => {
     expect(() => parseJson(text)).toThrow(

@@ -8,7 +8,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { setEntry } from "../msgpack/index.ts";
-import { encodeKeyText } from "../go/index.ts";
+import { describeCharacter } from "./describe-character.ts";
 
 /** The text of a number that may not be a small integer. */
 export class JsonNumber {
@@ -17,6 +17,10 @@ export class JsonNumber {
     this.text = text;
   }
 }
+
+/** Whether a number is an integer whose digits change if it is stored as a double. */
+export const isRoundedInteger = (text: string): boolean =>
+  /^-?\d{16,}$/.test(text) && String(Number(text)) !== text;
 
 /** A `number` is an integer of at most fifteen digits. */
 export type JsonValue =
@@ -73,13 +77,61 @@ export function parseJson(text: string, maxDepth = DEPTH_MAX): JsonValue {
 export function parseJsonDocument(
   text: string,
   maxDepth: number,
-  onRepeatedKey?: (key: string) => void,
+  onRepeatedKey?: OnRepeatedKey,
 ): JsonValue {
   const scanner = new Scanner(text, maxDepth, onRepeatedKey);
-  try {
+  return withPlace(text, scanner, () => {
     const value = scanner.value();
     scanner.end();
     return value;
+  });
+}
+
+/** Called for a key that its object already has. Its error gets the place of that key. */
+type OnRepeatedKey = (key: string, hasSameValue: boolean) => void;
+
+export function refuseRepeatedKey(key: string): never {
+  throw new RollcallError("request/bad", `the key ${JSON.stringify(key)} appears twice`);
+}
+
+/**
+ * Checks a text that a person has written: it must be one value, without repeated keys.
+ *
+ * @throws {RollcallError} as `parseJsonDocument` does
+ */
+export function requireJsonDocument(text: string): void {
+  parseJsonDocument(text, DEPTH_MAX, refuseRepeatedKey);
+}
+
+/**
+ * Parses a text that a person has written, with the result of JSON.parse. Its errors can lack the
+ * line and quote values, so this function has those of `requireJsonDocument`.
+ */
+export function parsePlainJson(text: string): unknown {
+  requireJsonDocument(text);
+  return JSON.parse(text);
+}
+
+/**
+ * Checks that `parseJson` drops no field of a request's body. Existing clients may rely on Consul's
+ * leniency, so it accepts what loses nothing, such as an extra brace at the end.
+ *
+ * @throws {RollcallError} as `parseJsonDocument` does
+ */
+export function requireNoDroppedField(text: string): void {
+  const scanner = new Scanner(text, DEPTH_MAX, (key, hasSameValue) => {
+    if (!hasSameValue) refuseRepeatedKey(key);
+  });
+  withPlace(text, scanner, () => {
+    scanner.value();
+    if (text.includes('"', scanner.at)) scanner.end();
+  });
+}
+
+/** Adds the scanner's line and column to an error of `scan`. */
+function withPlace<T>(text: string, scanner: Scanner, scan: () => T): T {
+  try {
+    return scan();
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     const lines = text.slice(0, scanner.at).split("\n");
@@ -87,15 +139,6 @@ export function parseJsonDocument(
     const reason = error.message.endsWith("EOF") ? "unexpected end of JSON input" : error.message;
     throw new RollcallError("request/bad", `${reason} ${place}`);
   }
-}
-
-/**
- * Parses a text that a person has written, with the result of JSON.parse. Its errors can lack the
- * line and quote values, so this function has those of `parseJsonDocument`.
- */
-export function parsePlainJson(text: string): unknown {
-  parseJsonDocument(text, DEPTH_MAX);
-  return JSON.parse(text);
 }
 
 /** Reports whether JSON.parse might change a value. May be true for a text in a string. */
@@ -132,7 +175,9 @@ function mayNestTooDeeply(text: string, maxDepth: number): boolean {
   return opened > maxDepth;
 }
 
-type Container = { readonly items: JsonValue[] } | { readonly entries: Entries; key: string };
+type Container =
+  | { readonly items: JsonValue[] }
+  | { readonly entries: Entries; keyAt: number; key: string };
 type Entries = Record<string, JsonValue>;
 
 const SMALL_INTEGER = /^-?[0-9]{1,15}$/;
@@ -146,12 +191,12 @@ const LITERALS: Readonly<Record<string, readonly [word: string, value: JsonValue
 class Scanner {
   readonly #text: string;
   readonly #maxDepth: number;
-  readonly #onRepeatedKey: ((key: string) => void) | undefined;
+  readonly #onRepeatedKey: OnRepeatedKey | undefined;
   #at = 0;
   /** Open lists and objects, outermost first. */
   readonly #open: Container[] = [];
 
-  constructor(text: string, maxDepth: number, onRepeatedKey?: (key: string) => void) {
+  constructor(text: string, maxDepth: number, onRepeatedKey?: OnRepeatedKey) {
     this.#text = text;
     this.#maxDepth = maxDepth;
     this.#onRepeatedKey = onRepeatedKey;
@@ -205,7 +250,7 @@ class Scanner {
       this.#at++;
       return { value: entries };
     }
-    this.#open.push({ entries, key: this.#key() });
+    this.#open.push({ entries, keyAt: this.#at, key: this.#key() });
     return undefined;
   }
 
@@ -229,7 +274,10 @@ class Scanner {
       return character === "]" ? this.#close(container.items) : undefined;
     }
     if (this.#onRepeatedKey !== undefined && container.key in container.entries) {
-      this.#onRepeatedKey(container.key);
+      const end = this.#at;
+      this.#at = container.keyAt;
+      this.#onRepeatedKey(container.key, container.entries[container.key] === value);
+      this.#at = end;
     }
     setEntry(container.entries, container.key, value);
     if (character !== "," && character !== "}") {
@@ -238,6 +286,7 @@ class Scanner {
     this.#at++;
     if (character === "}") return this.#close(container.entries);
     this.#skipSpace();
+    container.keyAt = this.#at;
     container.key = this.#key();
     return undefined;
   }
@@ -354,7 +403,9 @@ class Scanner {
   #unexpected(where: string): RollcallError {
     const code = this.#text.codePointAt(this.#at);
     if (code === undefined) return new RollcallError("request/bad", "unexpected EOF");
-    return new RollcallError("request/bad", `invalid character ${quoteLeadByte(code)} ${where}`);
+    const { quoted, note } = describeCharacter(code);
+    const cause = note === undefined ? "" : ` (${note})`;
+    return new RollcallError("request/bad", `invalid character ${quoted} ${where}${cause}`);
   }
 }
 
@@ -363,32 +414,6 @@ const isSpace = (code: number): boolean =>
 const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
 const isHexDigit = (code: number): boolean =>
   isDigit(code) || (code >= 0x41 && code <= 0x46) || (code >= 0x61 && code <= 0x66);
-
-const QUOTED: Readonly<Record<string, string>> = {
-  "'": "'\\''",
-  '"': "'\"'",
-  "\\": "'\\\\'",
-  "\u0007": "'\\a'",
-  "\b": "'\\b'",
-  "\f": "'\\f'",
-  "\n": "'\\n'",
-  "\r": "'\\r'",
-  "\t": "'\\t'",
-  "\v": "'\\v'",
-};
-
-/**
- * Quotes a character for an error. Go's scanner reads bytes, and so prints only the first byte of a
- * character, as Latin-1.
- */
-function quoteLeadByte(code: number): string {
-  const lead = code < 0x80 ? code : (encodeKeyText(String.fromCodePoint(code))[0] ?? 0);
-  const character = String.fromCharCode(lead);
-  const short = QUOTED[character];
-  if (short !== undefined) return short;
-  if (lead < 0x20 || lead === 0x7f) return `'\\x${lead.toString(16).padStart(2, "0")}'`;
-  return `'${character}'`;
-}
 
 /** Parses JSON, and returns undefined if the text is invalid. */
 export function tryParseJson(text: string): unknown {

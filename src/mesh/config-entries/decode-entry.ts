@@ -3,13 +3,14 @@
  * scalars of other types are converted. An unknown field is an error, since an entry without it
  * could permit more than its author intended.
  */
+import { isDeepStrictEqual } from "node:util";
 import { formatErrorList, RollcallError } from "../../errors/index.ts";
 import { parseDuration, parseTime } from "../../encoding/go/index.ts";
 import {
   isJsonObject,
+  isRoundedInteger,
   JsonNumber,
   parseJson,
-  type JsonObject,
   type JsonValue,
 } from "../../encoding/json/index.ts";
 import {
@@ -21,6 +22,7 @@ import {
   valuesOf,
   zeroFactory,
   type ConfigEntry,
+  type ConfigEntryKind,
   type FieldSchema,
   type Static,
   type TSchema,
@@ -35,12 +37,13 @@ const DEPTH_MAX = 200;
 const zeroFactoryOf = oncePer(zeroFactory);
 
 /**
- * Decodes a config entry of any kind from the JSON of a request.
+ * Decodes a new config entry of any kind, from JSON text or from a parsed document. A number or a
+ * boolean in a text field stays as it was typed.
  *
  * @throws {RollcallError} `request/bad` with Consul's text, without its prefix
  */
-export function decodeConfigEntry(text: string): ConfigEntry {
-  const json = parseJson(text, DEPTH_MAX);
+export function decodeConfigEntry(given: JsonValue): ConfigEntry {
+  const json = typeof given === "string" ? parseJson(given, DEPTH_MAX) : given;
   const body = isJsonObject(json) ? json : {};
   const kind = body["Kind"] ?? body["kind"];
   if (kind === undefined) {
@@ -48,16 +51,22 @@ export function decodeConfigEntry(text: string): ConfigEntry {
   }
   if (typeof kind !== "string") throw bad("Kind value in payload is not a string");
   if (!isConfigEntryKind(kind)) throw bad(`invalid config entry kind: ${shorten(kind)}`);
-  return decodeRecord<TSchema>(CONFIG_ENTRIES[kind], body) as ConfigEntry;
+  return decodeRecord<TSchema>(CONFIG_ENTRIES[kind], body, { isNew: true }) as ConfigEntry;
 }
 
 /**
  * Decodes parsed JSON by the rules of config entries.
  *
+ * @param isNew whether to refuse values that would be dropped or misread. Stored values, such as
+ *   the arguments of an Envoy extension, must keep the meaning that they have in Consul.
  * @throws {RollcallError} `request/bad`
  */
-export function decodeRecord<T extends TSchema>(schema: T, json: unknown): Static<T> {
-  const decoder = new Decoder();
+export function decodeRecord<T extends TSchema>(
+  schema: T,
+  json: unknown,
+  { isNew = false } = {},
+): Static<T> {
+  const decoder = new Decoder(isNew);
   const record = decoder.decode(schema, json as JsonValue, "") as Static<T>;
   decoder.requireNoErrors();
   return record;
@@ -104,9 +113,32 @@ const NAME_MAX = 200;
 const shorten = (name: string): string =>
   name.length > NAME_MAX ? `${name.slice(0, NAME_MAX)}…` : name;
 
+/** Whether a number of nanoseconds is so small that its author meant seconds or milliseconds. */
+const lacksUnit = (nanoseconds: number): boolean =>
+  nanoseconds !== 0 && Math.abs(nanoseconds) < 1e6;
+
+/** Whether a stored entry has a duration that `decodeConfigEntry` refuses as a plain number. */
+export function hasDurationWithoutUnit(entry: ConfigEntry): boolean {
+  const search = (schema: FieldSchema, value: unknown): boolean => {
+    const kind = fieldKind(schema);
+    if (kind === "duration") return typeof value === "number" && lacksUnit(value);
+    if (typeof value !== "object" || value === null) return false;
+    return Object.entries(value).some(([key, item]) => {
+      const inner = kind === "map" ? valuesOf(schema) : (schema.items ?? schema.properties?.[key]);
+      return inner !== undefined && search(inner, item);
+    });
+  };
+  return search(CONFIG_ENTRIES[entry.Kind as ConfigEntryKind] as FieldSchema, entry);
+}
+
 class Decoder {
+  readonly #isNew: boolean;
   readonly #errors: string[] = [];
   readonly #unknownNames: string[] = [];
+
+  constructor(isNew: boolean) {
+    this.#isNew = isNew;
+  }
 
   /**
    * Throws the errors that were collected during decoding, if there are any.
@@ -141,7 +173,7 @@ class Decoder {
       case "list":
         return this.#list(schema.items ?? {}, value, path);
       case "any":
-        return plainValue(isSingleList(value) ? unwrapFields(value[0]) : value);
+        return this.#untyped(isSingleList(value) ? unwrapFields(value[0]) : value, path);
       case "duration":
         return this.#duration(value, path);
       case "bytes":
@@ -164,7 +196,7 @@ class Decoder {
   #struct(schema: FieldSchema, value: JsonValue, path: string): unknown {
     if (!isJsonObject(value)) return this.#wrongType("a map", value, path);
     const { names, computed, createZero } = formOf(schema);
-    const record = createZero();
+    const fields = new Map<string, unknown>();
     for (const [key, field] of Object.entries(value)) {
       if (computed.has(foldName(key))) continue;
       const name = names.get(foldName(key));
@@ -173,20 +205,37 @@ class Decoder {
         if (this.#unknownNames.length < ERRORS_MAX) {
           this.#unknownNames.push(shorten(joinPath(path, key)));
         }
-      } else record[name] = this.decode(fieldSchema, field, joinPath(path, name));
+      } else this.#set(fields, name, fieldSchema, field, joinPath(path, name));
     }
+    const record = createZero();
+    for (const [name, field] of fields) record[name] = field;
     return record;
+  }
+
+  /** Decodes a field, which another spelling of its name or an earlier block may have set. */
+  #set(
+    fields: Map<string, unknown>,
+    name: string,
+    schema: FieldSchema,
+    given: JsonValue,
+    path: string,
+  ): void {
+    const value = this.decode(schema, given, path);
+    if (this.#isNew && fields.has(name) && !isDeepStrictEqual(fields.get(name), value)) {
+      this.#addError(`'${shorten(path)}' is set twice`);
+    }
+    fields.set(name, value);
   }
 
   /** Decodes a map. Several blocks for one map are merged. */
   #map(values: FieldSchema, value: JsonValue, path: string): unknown {
     const blocks = Array.isArray(value) ? (value as readonly JsonValue[]) : [value];
     if (!blocks.every(isJsonObject)) return this.#wrongType("a map", value, path);
-    return mapFromEntries(
-      blocks
-        .flatMap((block) => Object.entries(block))
-        .map(([key, field]) => [key, this.decode(values, field, `${path}[${key}]`)]),
-    );
+    const fields = new Map<string, unknown>();
+    for (const [key, field] of blocks.flatMap((block) => Object.entries(block))) {
+      this.#set(fields, key, values, field, `${path}[${key}]`);
+    }
+    return mapFromEntries([...fields]);
   }
 
   /** Decodes a list. A single value becomes a list with one item. */
@@ -196,18 +245,29 @@ class Decoder {
   }
 
   #duration(value: JsonValue, path: string): number {
-    if (typeof value === "number") return value;
+    const number = value instanceof JsonNumber ? Number(value.text) : value;
+    if (typeof number === "number") {
+      if (this.#isNew && lacksUnit(number)) {
+        this.#addError(
+          `'${shorten(path)}' would be ${number} nanoseconds. Add a unit, as in "${number}s"`,
+        );
+        return 0;
+      }
+      if (Number.isSafeInteger(number)) return number;
+    }
     const duration = typeof value === "string" ? parseDuration(value) : undefined;
     if (duration !== undefined) return duration;
     this.#addError(
-      `error decoding '${shorten(path)}': time: invalid duration ${shorten(JSON.stringify(value))}`,
+      `error decoding '${shorten(path)}': time: invalid duration ${shorten(JSON.stringify(number))}`,
     );
     return 0;
   }
 
   #scalar(schema: FieldSchema, value: JsonValue, path: string): unknown {
     const kind = fieldKind(schema);
-    const plain = plainValue(value);
+    if (kind === "text" && value instanceof JsonNumber) return value.text;
+    if (kind === "text" && typeof value === "boolean" && this.#isNew) return String(value);
+    const plain = value instanceof JsonNumber ? Number(value.text) : value;
     const text = typeof plain === "boolean" ? (plain ? "1" : "0") : plain;
     if (typeof text === "string" || typeof text === "number") {
       if (kind === "text") return String(text);
@@ -216,6 +276,23 @@ class Decoder {
       if (kind === "float" ? Number.isFinite(number) : Number.isSafeInteger(number)) return number;
     }
     return this.#wrongType(kind === "text" ? "a string" : `of type ${kind}`, value, path);
+  }
+
+  /** Replaces exact numbers by doubles, as Go does for values without a type. */
+  #untyped(value: JsonValue, path: string): unknown {
+    if (value instanceof JsonNumber) {
+      const number = Number(value.text);
+      if (isRoundedInteger(value.text) || !Number.isFinite(number)) {
+        const text = shorten(value.text);
+        this.#addError(`'${shorten(path)}' can't hold the number ${text}. Put it in quotes`);
+      }
+      return number;
+    }
+    if (typeof value !== "object" || value === null) return value;
+    if (!isJsonObject(value)) return value.map((item) => this.#untyped(item, path));
+    return mapFromEntries(
+      Object.entries(value).map(([key, field]) => [key, this.#untyped(field, path)]),
+    );
   }
 
   #wrongType(expected: string, value: JsonValue, path: string): undefined {
@@ -253,15 +330,5 @@ function unwrapFields(value: JsonValue): JsonValue {
       key,
       unwrapFields(isSingleList(field) ? field[0] : field),
     ]),
-  );
-}
-
-/** Replaces exact numbers by doubles, as Go does for values without a type. */
-function plainValue(value: JsonValue): unknown {
-  if (value instanceof JsonNumber) return Number(value.text);
-  if (Array.isArray(value)) return (value as readonly JsonValue[]).map(plainValue);
-  if (typeof value !== "object" || value === null) return value;
-  return mapFromEntries(
-    Object.entries(value as JsonObject).map(([key, field]) => [key, plainValue(field)]),
   );
 }

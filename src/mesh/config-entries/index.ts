@@ -1,5 +1,5 @@
 /** Config entries: decoding, normalization, and validation against the other entries. */
-export { decodeConfigEntry, decodeRecord } from "./decode-entry.ts";
+export { decodeConfigEntry, decodeRecord, hasDurationWithoutUnit } from "./decode-entry.ts";
 export {
   extensionsOfEntry,
   newestFieldOf,

@@ -2,6 +2,7 @@
  * Normalizes config entries, and validates each by itself (Consul: agent/structs/config_entry*.go).
  */
 import { formatErrorList, refused, messageOf, RollcallError } from "../../errors/index.ts";
+import type { JsonValue } from "../../encoding/json/index.ts";
 import {
   unknownFieldsOf,
   type ConfigEntry,
@@ -131,7 +132,7 @@ export function normalizeConfigEntry<E extends ConfigEntry>(entry: E): E {
 export function parseBootstrapEntries(blocks: readonly object[]): readonly ConfigEntry[] {
   return blocks.map((block, index) => {
     try {
-      return normalizeConfigEntry(decodeConfigEntry(JSON.stringify(block)));
+      return normalizeConfigEntry(decodeConfigEntry(block as JsonValue));
     } catch (error) {
       const text = `config_entries.bootstrap[${index}]: ${messageOf(error)}`;
       throw new RollcallError("config/invalid", text, { cause: error });

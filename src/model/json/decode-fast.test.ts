@@ -32,7 +32,7 @@ const Outer = struct("Outer", {
   Map: map(list(text())),
 });
 const USUAL = `{"Text":"é\\n\\"\\u003c","Flag":true,"Wide":10,"Bytes":"YWJjZA==","Wait":"1s","Any":0,
- "Inner":{"AB":7,"A":"a"},"List":[null,{},{"A":"b","A":null}],"Map":{"k":["v"],"__proto__":null},"Wait":5}`;
+ "Inner":{"AB":7,"A":"a"},"List":[null,{},{"A":null}],"Map":{"k":["v"],"__proto__":null}}`;
 const PARTS = [
   "",
   " ",
@@ -74,6 +74,13 @@ test("returns the records of the full decoder for changed JSON, or none", { tags
   );
   expect(decodedCount).toBeGreaterThan(100);
 });
+
+test.each(['{"Wait":5,"Wait":6}', '{"Map":{"k":null,"k":[]}}'])(
+  "leaves the repeated key in %s to the caller, also after the decoder is compiled",
+  (json) => {
+    for (let i = 0; i < 2000; i++) expect(fast(Buffer.from(json))).toBe(NOT_DECODED);
+  },
+);
 
 test.each([
   ["a long text", { Text: "x".repeat(8001) }],

@@ -1,8 +1,8 @@
 /**
  * The fast path of the JSON decoder, for JSON that matches its schema exactly. It decodes bytes to
- * records in one pass, and returns NOT_DECODED at the first unusual key or value. decode.ts
- * then decodes the text again, and finds Go's error text. A property test checks that both return
- * the same records.
+ * records in one pass, and returns NOT_DECODED at the first unusual or repeated key, or unusual
+ * value. decode.ts then decodes the text again, and finds Go's error text. A property test checks
+ * that both return the same records.
  */
 import { ELEMENTS_PER_LIST, LIMITS } from "../../limits/index.ts";
 import {
@@ -101,7 +101,7 @@ function mapDecoder(decode: Decode): Decode {
     do {
       const key = from.text();
       if (key === NOT_DECODED || isIntegerKey(key) || !from.take(COLON)) return NOT_DECODED;
-      const item = decode(from);
+      const item = map[key] === undefined ? decode(from) : NOT_DECODED;
       if (item === NOT_DECODED || count++ === LIMITS.map_keys.value) return NOT_DECODED;
       map[key] = item;
     } while (from.take(COMMA));
@@ -131,9 +131,11 @@ function structDecoder(schema: FieldSchema, initial: object = {}): Decode {
     const record = Object.assign(newRecord(), initial) as Record<string, unknown>;
     if (from.take(CLOSE_OBJECT)) return record;
     let at = -1;
+    const seen: number[] = [];
     do {
       const field = fields[(at = from.takeKey(keys, at + 1))];
-      if (field === undefined) return NOT_DECODED;
+      if (field === undefined || seen.includes(at)) return NOT_DECODED;
+      seen.push(at);
       const value = from.takeNull() ? field.ifNull() : field.decode(from);
       if (value === NOT_DECODED) return NOT_DECODED;
       record[field.name] = value;
@@ -147,6 +149,7 @@ function structDecoder(schema: FieldSchema, initial: object = {}): Decode {
 function generateStruct(fields: readonly Field[], keys: readonly Uint8Array[]): GeneratedCode {
   const cases = fields.map(
     (_, at) => `case ${at}:
+      if (value${at} !== undefined) return NOT_DECODED;
       value${at} = from.takeNull() ? zero${at}() : decode${at}(from);
       if (value${at} === NOT_DECODED) return NOT_DECODED;
       break;`,

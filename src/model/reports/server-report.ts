@@ -81,6 +81,10 @@ export const ServerReport = struct("ServerReport", {
   ExpiringTokens: list(ExpiringToken, {
     description: "Expired or soon-to-expire tokens that were used on this server in the past hour.",
   }),
+  CutPolicies: list(text(), {
+    description:
+      "The names of the ACL policies whose rules are cut short by a syntax mistake, such as a missing comma. Each name is empty unless you have `acl:read`.",
+  }),
   Receivers: list(ReceiverState, {
     description: "The notification receivers configured on the server.",
   }),

@@ -1,5 +1,5 @@
 /** ACL.Policy*: policies, which contain rules. */
-import { parsePolicy, requireShortRules } from "../../acl/index.ts";
+import { parsePolicy, requireShortRules, requireUncutRules } from "../../acl/index.ts";
 import { refused } from "../../errors/index.ts";
 import {
   BUILT_IN_POLICIES,
@@ -41,6 +41,8 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
   "ACL.PolicySet": async (context, { Policy: given }) => {
     const { acl } = context.store.view();
     const known = checkPolicy(given, policyLookup(acl));
+    // This check is not in `checkPolicy`, because an undo must be able to restore any stored rules.
+    requireUncutRules(given.Rules, known?.Rules);
     const ID = known?.ID ?? newId(context, (id) => acl.policy(id) !== undefined);
     const policy = { ...given, ID, Syntax: 0 };
     valueOf(await context.apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) })));

@@ -16,13 +16,15 @@ import { deleteSystemMetadataCommand, indexRow, type IndexView } from "../state/
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 
-/** Removes the names of the services and tokens that the caller may not read. */
+/** Removes the names of the services, tokens and policies that the caller may not read. */
 function readableReport(report: ServerReport, authorizer: Authorizer): ServerReport {
   const [services, tokens] = [report.LostServices ?? [], report.ExpiringTokens ?? []];
+  const readsAcls = authorizer.allows("acl", "", "read");
   return {
     ...report,
     LostServices: services.filter(({ Name }) => authorizer.allows("service", Name, "read")),
-    ExpiringTokens: authorizer.allows("acl", "", "read")
+    CutPolicies: (report.CutPolicies ?? []).map((name) => (readsAcls ? name : "")),
+    ExpiringTokens: readsAcls
       ? tokens
       : tokens.map((token) => ({ ...token, AccessorID: "", Description: "" })),
   };

@@ -16,6 +16,7 @@ import type { ServerBackups } from "../backup/index.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { runsConsul } from "../gates/feature-gates.ts";
 import { meshExpiries } from "../monitoring/gauges.ts";
+import { listCutPolicies } from "./cut-policies.ts";
 import type { ServerNotifications } from "./notifications.ts";
 import type { ServerSetup } from "../server-setup.ts";
 import type { Store } from "../state/index.ts";
@@ -166,6 +167,7 @@ async function reportSelf(options: ReportOptions): Promise<ServerReport> {
     SetAside,
     Backup,
     ...options.usage.findRisks(),
+    CutPolicies: listCutPolicies(store),
     Receivers: notifications.receivers?.states() ?? [],
     ...(notifications.receivers?.role ?? NO_ROLE),
     Expiries: [

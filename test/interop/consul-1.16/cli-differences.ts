@@ -23,6 +23,7 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   // Consul orders them at random.
   [/n\d \(Datacenter: dc\d\)|"NodeName": "n\d",\n.*"dc\d"/g, "<node identity>"],
   [/(?<=Healthy"?: +)(true|false)/g, "<after the first health check>"],
+  [/ \(line \d+, column \d+\)/g, ""],
   [/(?<=Completed in |health_score = )[\d.]+|(?<=Agent CA )\d+/g, "<number>"],
 ];
 

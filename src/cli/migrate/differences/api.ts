@@ -88,6 +88,11 @@ export const API = {
     reason: "Changing a description must not strip an agent or service of its permissions",
     noDetector: "The check can't see your scripts",
   },
+  "unused-input": {
+    text: "Commands reject or warn about [parts of a file](../migrate/differences.md#files-and-request-bodies) that Consul ignores",
+    reason: "Success must mean that the whole file took effect",
+    noDetector: "The check can't see your scripts",
+  },
   "refused-flags": {
     text: "`login` rejects flags that start with `-aws-`, and `connect proxy` ignores `-pprof-addr`",
     reason: "AWS logins and Go's profiler are not implemented",

@@ -73,6 +73,14 @@ const FOR_PEER = entry({
 
 const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
   [{ health: unhealthy }, "wait servers-not-ready: s3"],
+  [
+    tokenWith('{"acl": "read" "mesh": "deny"}'),
+    "difference cut-policies: p: At 1:16: expected ',' or '}', so the rest would be ignored",
+  ],
+  [
+    entry({ Kind: "service-resolver", Name: "a", ConnectTimeout: 15n }),
+    "difference durations-without-unit: service-resolver a",
+  ],
   [{ os: "windows" }, "difference windows-service: sim"],
   [
     entry({ Kind: "service-defaults", Name: "a", Meta: { "fail-open": "true" } }),

@@ -8,6 +8,7 @@ import { ACCESS_CONTROL, TLS } from "./access.ts";
 import { API } from "./api.ts";
 import { AGENTS, DNS, HTTP_API, SPELLINGS } from "./behavior.ts";
 import { CONDITIONS } from "./conditions.ts";
+import { DOCUMENTS } from "./documents.ts";
 import { ENVOY } from "./envoy.ts";
 import { LIMIT_ROWS } from "./limits.ts";
 import { SERVICE_MESH } from "./mesh.ts";
@@ -20,6 +21,7 @@ export const SECTIONS: Readonly<Record<string, Rows>> = {
   "Consul 2.0 and 2.1": LATER_VERSIONS,
   "Access control": ACCESS_CONTROL,
   "HTTP API": HTTP_API,
+  "Files and request bodies": DOCUMENTS,
   DNS,
   "Names that differ only in case": SPELLINGS,
   "Service mesh": SERVICE_MESH,

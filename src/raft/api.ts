@@ -120,6 +120,7 @@ export interface Raft<Result> extends AsyncDisposable {
 
   /**
    * Resolves with the result of the local state machine once the command is committed and applied.
+   * Commands that are proposed without a pause enter the log in order, up to the first refused one.
    *
    * @throws {RaftError}
    */

@@ -55,8 +55,13 @@ test("passes the calls of one iteration of the event loop to the core together",
 test("a batch has at most 16 MiB, unless its first command is larger", async () => {
   const { clock, batch } = emptyBatch();
   const reserve = (...sizes: number[]): boolean[] => sizes.map((bytes) => batch.reserve(bytes));
-  expect(reserve(15 * MIB, MIB + 1, MIB, 1)).toEqual([true, false, true, false]);
+  expect(reserve(15 * MIB, MIB, 1)).toEqual([true, true, false]);
   batch.read("round", 1);
   await clock.run(1);
   expect(reserve(20 * MIB, 0, 1)).toEqual([true, true, false]);
+});
+
+test("a batch accepts no command after one that it has refused", () => {
+  const { batch } = emptyBatch();
+  expect([15 * MIB, MIB + 1, 1].map((bytes) => batch.reserve(bytes))).toEqual([true, false, false]);
 });

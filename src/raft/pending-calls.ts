@@ -98,11 +98,15 @@ export class CallBatch implements Disposable {
     this.#step = step;
   }
 
-  /** Reserves space for commands, if available. The first ones of a batch can have any size. */
+  /**
+   * Reserves space for commands, if available. The first ones of a batch can have any size. After a
+   * refusal, the batch is full for smaller commands too, because they may depend on the refused
+   * one.
+   */
   reserve(bytes: number): boolean {
-    if (this.#bytes > 0 && bytes > 0 && this.#bytes + bytes > BYTES_MAX) return false;
+    const fits = this.#bytes === 0 || bytes === 0 || this.#bytes + bytes <= BYTES_MAX;
     this.#bytes += bytes;
-    return true;
+    return fits;
   }
 
   propose(proposal: Proposal): void {

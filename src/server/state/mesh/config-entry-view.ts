@@ -22,12 +22,12 @@ export class ConfigEntryView {
   find = <K extends ConfigEntryKind>(kind: K, name: string): ConfigEntryOf<K> | undefined => {
     const key = joinKey(kind, foldCase(name));
     const record = this.#table("configEntries", key).get(key);
-    return record && (decodeStoredEntry(record) as ConfigEntryOf<K>);
+    return record && decodeAs<K>(record);
   };
 
   /** Returns all entries of a kind, sorted by name. */
   list<K extends ConfigEntryKind>(kind: K): readonly ConfigEntryOf<K>[] {
-    return decodeAll(this.#recordsOf(kind)) as unknown as readonly ConfigEntryOf<K>[];
+    return this.#recordsOf(kind).map(decodeAs<K>);
   }
 
   /**
@@ -39,8 +39,7 @@ export class ConfigEntryView {
     service: string,
   ): readonly ConfigEntryOf<K>[] {
     this.#table("configEntries", part.linked(kind, "*"));
-    const records = this.#recordsOf(kind, part.linked(kind, service));
-    return decodeAll(records) as unknown as readonly ConfigEntryOf<K>[];
+    return this.#recordsOf(kind, part.linked(kind, service)).map(decodeAs<K>);
   }
 
   /**
@@ -55,7 +54,9 @@ export class ConfigEntryView {
    * Returns the stored entries of all kinds that this version supports, sorted by kind and name.
    */
   stored(): readonly ConfigEntry[] {
-    return decodeAll(this.#table("configEntries").rows.values());
+    return this.#table("configEntries")
+      .rows.values()
+      .flatMap((record) => decodeStoredEntry(record) ?? []);
   }
 
   /** Returns the entries of a kind that name a service in any spelling, in no particular order. */
@@ -63,7 +64,7 @@ export class ConfigEntryView {
     const records = this.#table("configEntries")
       .index("byService")
       .values(referencePrefixOf(kind, service));
-    return records.map((record) => decodeStoredEntry(record) as ConfigEntryOf<K>);
+    return records.map(decodeAs<K>);
   }
 
   #recordsOf(kind: ConfigEntryKind, used = part.kind(kind)): readonly OpaqueRecord[] {
@@ -71,5 +72,6 @@ export class ConfigEntryView {
   }
 }
 
-const decodeAll = (records: readonly OpaqueRecord[]): readonly ConfigEntry[] =>
-  records.flatMap((record) => decodeStoredEntry(record) ?? []);
+/** Decodes a record that was found by its kind. */
+const decodeAs = <K extends ConfigEntryKind>(record: OpaqueRecord): ConfigEntryOf<K> =>
+  decodeStoredEntry(record) as ConfigEntryOf<K>;

@@ -59,6 +59,9 @@ export type NewConfiguration = Omit<CaConfiguration, "CreateIndex" | "ClusterID"
 export class AuthorityState {
   readonly #options: AuthorityStateOptions;
   readonly #changes = new SerialQueue();
+  readonly providerId = oncePer((settings: CaSettings): string =>
+    providerIdOf(settings, this.#options.isPrimary),
+  );
 
   constructor(options: AuthorityStateOptions) {
     this.#options = options;
@@ -113,10 +116,6 @@ export class AuthorityState {
     return this.key?.ID === this.providerId(this.settings);
   }
 
-  providerId(settings: CaSettings): string {
-    return providerIdOf(settings, this.#options.isPrimary);
-  }
-
   /** Runs a change after all earlier ones: each consists of several commands. */
   exclusively(change: () => Promise<void>): Promise<void> {
     return this.#changes.run(change);
@@ -126,7 +125,7 @@ export class AuthorityState {
   keyFor(settings: CaSettings): CaProviderState | undefined {
     const { key } = this;
     if (key === undefined) return undefined;
-    return providerIdOf(settings, true) === providerIdOf(this.settings, true) ? key : undefined;
+    return this.providerId(settings) === this.providerId(this.settings) ? key : undefined;
   }
 
   /** Moves the key to the ID that the settings require. */

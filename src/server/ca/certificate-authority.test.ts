@@ -92,6 +92,16 @@ describe("a certificate", () => {
     });
   });
 
+  test("needs one write of the log for its serial number and its index", async () => {
+    const { authority, store, platform } = authorityUnderTest();
+    await authority.initialize();
+    const proposed: string[] = [];
+    const apply = ({ type }: { type: string }) => new Promise<never>(() => proposed.push(type));
+    void sign(authorityUnderTest(store, { platform, apply }), "web");
+    await platform.clock.settle();
+    expect(proposed).toEqual(["ConnectCA", "ConnectCALeaf"]);
+  });
+
   test.each([70, 3000])("of a gateway has its %i hosts", async (length) => {
     const { authority } = authorityUnderTest();
     const dnsNames = Array.from({ length }, (_, at) => `host-${at}.shop.example.com`);

@@ -105,19 +105,11 @@ export class CertificateAuthority {
     return this.#limiter.run(this.#state.settings, async () => {
       // Check the authority again, because a rotation may have started while the request waited.
       await this.initialize();
-      const { isExternal } = this.#providers.current();
-      const issued = await this.#signLeaf(request, id).catch(async (error: unknown) => {
-        if (!isExternal) throw error;
-        // Waits for a running rotation, and repairs what has changed at the provider.
-        await this.#update(() => true).catch(() => Promise.reject(error as Error));
-        return this.#signLeaf(request, id);
-      });
-      if (isExternal) {
-        const dnsNames = this.#hostsInSubject(issued.CertPEM);
-        this.#refuseServerNames(id, dnsNames);
-        authorize(id, { uris: request.uris, dnsNames, ipAddresses: [] });
-      }
-      const index = await this.#state.nextLeafIndex(this.#options.datacenter);
+      // The index and the serial number of the built-in provider share one write of the log.
+      const [issued, index] = await Promise.all([
+        this.#issue(request, id, authorize),
+        this.#state.nextLeafIndex(this.#options.datacenter),
+      ]);
       return { ...issued, CreateIndex: index, ModifyIndex: index };
     });
   }
@@ -196,6 +188,24 @@ export class CertificateAuthority {
       })
       .finally(() => (this.#updating = undefined));
     return this.#updating;
+  }
+
+  async #issue(
+    request: CertificateRequest,
+    id: SpiffeId,
+    authorize: (id: SpiffeId, names: AlternativeNames) => void,
+  ): Promise<IssuedCertificate> {
+    if (!this.#providers.current().isExternal) return this.#signLeaf(request, id);
+
+    const issued = await this.#signLeaf(request, id).catch(async (error: unknown) => {
+      // Waits for a running rotation, and repairs what has changed at the provider.
+      await this.#update(() => true).catch(() => Promise.reject(error as Error));
+      return this.#signLeaf(request, id);
+    });
+    const dnsNames = this.#hostsInSubject(issued.CertPEM);
+    this.#refuseServerNames(id, dnsNames);
+    authorize(id, { uris: request.uris, dnsNames, ipAddresses: [] });
+    return issued;
   }
 
   async #signLeaf(request: CertificateRequest, id: SpiffeId): Promise<IssuedCertificate> {

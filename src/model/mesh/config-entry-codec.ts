@@ -124,14 +124,18 @@ const SOURCE = msgpackCodec(SourceIntention);
  * intention keeps the other sources of its entry, so they are converted only once.
  */
 const recordsOfSources = new WeakMap<SourceIntention, OpaqueRecord>();
-const sourcesOfRecords = new WeakMap<object, SourceIntention>();
+interface Pair {
+  readonly source: SourceIntention;
+  readonly bytes: Uint8Array;
+}
+const pairsOfRecords = new WeakMap<object, Pair>();
 
 function paired(given: SourceIntention): SourceIntention {
   if (recordsOfSources.has(given)) return given;
   const source = convert(given, SOURCE, SOURCE);
   const record = convert(given, SOURCE, ANY) as OpaqueRecord;
   recordsOfSources.set(source, record);
-  sourcesOfRecords.set(record, source);
+  pairsOfRecords.set(record, { source, bytes: SOURCE.encode(source) });
   return source;
 }
 
@@ -141,21 +145,21 @@ export const withPairedSources = (entry: ServiceIntentions): ServiceIntentions =
   Sources: entry.Sources?.map(paired) ?? null,
 });
 
-/** Returns the sources of a list of records, if all are paired. */
-function pairedSourcesOf(list: AnyValue | undefined): readonly SourceIntention[] | undefined {
-  if (!Array.isArray(list) || !sourcesOfRecords.has(list[0] as object)) return undefined;
-  const sources = list.map((record) => sourcesOfRecords.get(record as object));
-  return sources.every((source) => source !== undefined) ? sources : undefined;
+/** Returns the pairs of a list of records, if all are paired. */
+function pairsOf(list: AnyValue | undefined): readonly Pair[] | undefined {
+  if (!Array.isArray(list) || !pairsOfRecords.has(list[0] as object)) return undefined;
+  const pairs = list.map((record) => pairsOfRecords.get(record as object));
+  return pairs.every((pair) => pair !== undefined) ? pairs : undefined;
 }
 
-/** Writes paired records with the codec of their sources, which is several times faster. */
+/** Copies the bytes of paired records, instead of encoding them again. */
 const SOURCE_RECORDS: ValueCodec<AnyValue> = {
   read: (from) => ANY.read(from),
   write: (into, list) => {
-    const sources = pairedSourcesOf(list);
-    if (sources === undefined) return ANY.write(into, list);
-    into.listHeader(sources.length);
-    for (const source of sources) SOURCE.write(into, source);
+    const pairs = pairsOf(list);
+    if (pairs === undefined) return ANY.write(into, list);
+    into.listHeader(pairs.length);
+    for (const { bytes } of pairs) into.bytes(bytes);
   },
 };
 
@@ -225,7 +229,8 @@ export function entryOfRecord(record: OpaqueRecord): ConfigEntry {
   if (!isConfigEntryKind(kind)) {
     throw new RollcallError("wire/malformed", `invalid config entry kind: ${kind}`);
   }
-  const Sources = kind === "service-intentions" ? pairedSourcesOf(record["Sources"]) : undefined;
+  const pairs = kind === "service-intentions" ? pairsOf(record["Sources"]) : undefined;
+  const Sources = pairs?.map(({ source }) => source);
   const entry = convert(Sources ? { ...record, Sources: null } : record, ANY, typedCodec(kind));
   if (Sources) Object.assign(entry, { Sources });
   records.set(entry, record);

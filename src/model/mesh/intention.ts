@@ -271,16 +271,21 @@ export type IntentionOrigin = "legacy" | "config";
 /** The end of a connection by which intentions are selected. */
 export type IntentionSide = "source" | "destination";
 
+const foldNames = (one: Intention): Readonly<Record<IntentionSide, string>> => ({
+  source: foldCase(one.SourceName),
+  destination: foldCase(one.DestinationName),
+});
+const foldLongNames = oncePer(foldNames);
+const SHORT_NAMES_CHARS = 256;
+
 /**
  * Returns the names of an intention with folded case. Each match reads all intentions, and folding
- * a long name can take a millisecond.
+ * a long name can take a millisecond. Folding a short name is faster than a cache.
  */
-export const foldedNamesOf = oncePer(
-  ({ SourceName, DestinationName }: Intention): Readonly<Record<IntentionSide, string>> => ({
-    source: foldCase(SourceName),
-    destination: foldCase(DestinationName),
-  }),
-);
+export const foldedNamesOf: typeof foldNames = (one) =>
+  one.SourceName.length + one.DestinationName.length > SHORT_NAMES_CHARS
+    ? foldLongNames(one)
+    : foldNames(one);
 
 /**
  * Returns the intention with Consul's `Hash`, by which a secondary datacenter finds the changed

@@ -5,7 +5,7 @@ import {
   normalizeConfigEntry,
   requireValidEntryChange,
 } from "../../../mesh/config-entries/index.ts";
-import { MsgpackReader } from "../../../encoding/msgpack/index.ts";
+import { MsgpackReader, MsgpackWriter } from "../../../encoding/msgpack/index.ts";
 import {
   configEntryHash,
   encodeIntentionsRecord,
@@ -64,6 +64,18 @@ test("the write of an intention decodes no other source", () => {
     return decoded.mock.calls.length;
   });
   expect(many).toBeLessThanOrEqual(few as number);
+});
+
+test("the size limit and the history encode no source again", () => {
+  const [few, many] = [3, 10].map((count) => {
+    const record = recordOfEntry(
+      storeWithSources(count).view().intentions.entry("db") as ConfigEntry,
+    );
+    using encoded = vi.spyOn(MsgpackWriter.prototype, "text");
+    encodeIntentionsRecord(record);
+    return encoded.mock.calls.length;
+  });
+  expect(many).toBe(few);
 });
 
 test("an entry with shared sources equals one that is converted whole", () => {

@@ -14,9 +14,14 @@ export const SYSTEM_METADATA = {
   sourcePrefix: "replication-source-",
   /** The start of the keys that record purges of past values. Only Rollcall reads them. */
   purgePrefix: "history-purge-",
+  /** The start of the keys that mark the secrets of deleted tokens. Only Rollcall reads them. */
+  markPrefix: "deleted-initial-token-",
   /** The name of the backup from which the cluster was created. Only Rollcall reads it. */
   origin: "created-from-backup",
 } as const;
+
+/** The value of a deleted token's mark that newer marks can displace. */
+export const TEMPORARY_MARK = "temporary";
 
 export const SystemMetadataEntry = struct("SystemMetadataEntry", {
   Key: text(),

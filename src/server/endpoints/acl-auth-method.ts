@@ -62,8 +62,7 @@ export const aclAuthMethodHandlers: Handlers<"ACL.AuthMethod"> & Handlers<"ACL.B
     const method = context.store.view().acl.authMethod(AuthMethodName);
     if (method === undefined) throw missingRecord("auth method");
     const name = method.Name.toLowerCase();
-    const { acl } = context.store.view();
-    const tokens = acl.tokens(({ AuthMethod }) => AuthMethod.toLowerCase() === name);
+    const tokens = context.store.view().acl.tokensOfMethod(name);
     await markSecrets(markWriterOf(context), tokens);
     // Delete the tokens first, so that the request can be repeated if the second command fails.
     await deleteOldTokens(context, method, tokens);

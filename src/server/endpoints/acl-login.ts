@@ -17,7 +17,7 @@ import { aclCommand, indexRow } from "../state/index.ts";
 import { callerOf } from "./acl-caller.ts";
 import { checkedIdentities, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
 import { newTokenIds } from "./acl-token-write.ts";
-import { markSecrets, markWriterOf } from "./deleted-secrets.ts";
+import { deleteTokens, markWriterOf } from "./deleted-secrets.ts";
 import { aclOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 export const aclLoginHandlers: Pick<
@@ -103,8 +103,7 @@ export const aclLoginHandlers: Pick<
         "Permission denied: token wasn't created via login",
       );
     }
-    await markSecrets(markWriterOf(context), [token]);
-    valueOf(await context.apply(aclCommand.deleteTokens(AccessorID), { accessorId: AccessorID }));
+    await deleteTokens(markWriterOf(context, { accessorId: AccessorID }), [token]);
     return true;
   },
   "ACL.ReplicationStatus": (context) => aclOf(context).replicationStatus(),

@@ -16,7 +16,7 @@ import { missingRecord, requireLookupId } from "./acl-id.ts";
 import { findAll, hasLink } from "./acl-links.ts";
 import { requireDeletable, tokenToWrite } from "./acl-token-write.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
-import { markSecrets, markWriterOf } from "./deleted-secrets.ts";
+import { deleteTokens, markWriterOf } from "./deleted-secrets.ts";
 import { aclOf, valueOf, type EndpointContext, type Handlers } from "./handler.ts";
 
 const TOKEN_RESULT = {
@@ -176,8 +176,7 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> = {
     requireDeletable(TokenID, accessor);
     const token = context.store.view().acl.token(TokenID);
     if (token === undefined) throw missingRecord("token");
-    await markSecrets(markWriterOf(context), [token]);
-    valueOf(await context.apply(aclCommand.deleteTokens(TokenID)));
+    await deleteTokens(markWriterOf(context), [token]);
     return TokenID;
   },
 };

@@ -12,8 +12,15 @@
  * - Of all remaining marks, the leader keeps the newest.
  */
 import { createHash } from "node:crypto";
-import { GLOBAL_MANAGEMENT_ID, type AclToken, type Command } from "../../model/index.ts";
 import {
+  GLOBAL_MANAGEMENT_ID,
+  SYSTEM_METADATA,
+  TEMPORARY_MARK,
+  type AclToken,
+  type Command,
+} from "../../model/index.ts";
+import {
+  aclCommand,
   deleteSystemMetadataCommand,
   systemMetadataCommand,
   type AclView,
@@ -22,10 +29,8 @@ import {
 } from "../state/index.ts";
 import { valueOf, type EndpointContext } from "./handler.ts";
 
-const KEY_PREFIX = "deleted-initial-token-";
-/** The values of a mark. Both keep the token from being created again. */
+/** The value of a mark that stays. Both values keep the token from being created again. */
 const PERMANENT = "true";
-const TEMPORARY = "temporary";
 /** A log command changes only one mark, so this many commands are proposed at once. */
 const CONCURRENT_WRITES = 64;
 
@@ -41,45 +46,56 @@ interface MarkWriter {
   readonly apply: (command: Command) => Promise<void>;
 }
 
-export const markWriterOf = ({ store, apply }: EndpointContext): MarkWriter => ({
+export const markWriterOf = (
+  { store, apply }: EndpointContext,
+  origin?: Parameters<EndpointContext["apply"]>[1],
+): MarkWriter => ({
   store,
-  apply: async (command) => void valueOf(await apply(command)),
+  apply: async (command) => void valueOf(await apply(command, origin)),
 });
 
 const keyOf = (secret: string): string =>
-  KEY_PREFIX + createHash("sha256").update(secret).digest("hex");
+  SYSTEM_METADATA.markPrefix + createHash("sha256").update(secret).digest("hex");
 
 /** Reports whether a secret is marked. Its token may still exist, or exist again. */
 export const isSecretMarked = (view: ReadView, secret: string): boolean =>
   view.systemMetadata(keyOf(secret)) !== undefined;
 
 /**
- * Marks the secrets of tokens. Call it before you delete them, so that a leader that is elected
- * between both writes does not create a token again.
+ * Marks the secrets of tokens, and deletes the tokens. The marks precede the deletion in the log,
+ * so a leader that is elected between the writes does not create a token again. The deletion need
+ * not wait for them, because Raft accepts no command of a batch after one that it has refused.
  */
-export function markSecrets(writer: MarkWriter, tokens: readonly AclToken[]): Promise<void> {
-  const { acl } = writer.store.view();
-  const marks = tokens.flatMap((token): Mark[] => {
-    if (isManagementToken(acl, token)) return [[token.SecretID, PERMANENT]];
-    return token.AuthMethod === "" ? [[token.SecretID, TEMPORARY]] : [];
-  });
-  return writeMarks(writer, marks);
-}
+export const deleteTokens = (writer: MarkWriter, tokens: readonly AclToken[]): Promise<void> =>
+  applyAll(writer, [
+    ...markCommands(writer, marksOf(writer, tokens)),
+    aclCommand.deleteTokens(...tokens.map(({ AccessorID }) => AccessorID)),
+  ]);
+
+/** Marks the secrets of tokens. Call it before another command deletes them. */
+export const markSecrets = (writer: MarkWriter, tokens: readonly AclToken[]): Promise<void> =>
+  applyAll(writer, markCommands(writer, marksOf(writer, tokens)));
 
 export const markSecretPermanently = (writer: MarkWriter, secret: string): Promise<void> =>
-  writeMarks(writer, [[secret, PERMANENT]]);
+  applyAll(writer, markCommands(writer, [[secret, PERMANENT]]));
 
 /** Deletes all temporary marks except the newest `keptCount`. */
 export function pruneMarks(writer: MarkWriter, keptCount: number): Promise<void> {
-  const findSurplus = (view: ReadView): readonly string[] =>
-    view
-      .systemMetadataWithPrefix(KEY_PREFIX)
-      .filter(({ Value }) => Value === TEMPORARY)
-      .toSorted((a, b) => b.ModifyIndex - a.ModifyIndex)
-      .slice(keptCount)
-      .map(({ Key }) => Key);
-  const keys = writer.store.read("SurplusSecretMarks", findSurplus).value;
-  return applyAll(writer, keys.map(deleteSystemMetadataCommand));
+  const { queue } = writer.store.tables.systemMetadata;
+  const commands: Command[] = [];
+  for (const { Key } of queue) {
+    if (queue.size - commands.length <= keptCount) break;
+    commands.push(deleteSystemMetadataCommand(Key));
+  }
+  return applyAll(writer, commands);
+}
+
+function marksOf({ store }: MarkWriter, tokens: readonly AclToken[]): readonly Mark[] {
+  const { acl } = store.view();
+  return tokens.flatMap((token): Mark[] => {
+    if (isManagementToken(acl, token)) return [[token.SecretID, PERMANENT]];
+    return token.AuthMethod === "" ? [[token.SecretID, TEMPORARY_MARK]] : [];
+  });
 }
 
 function isManagementToken(acl: AclView, token: AclToken): boolean {
@@ -90,13 +106,12 @@ function isManagementToken(acl: AclView, token: AclToken): boolean {
 
 type Mark = readonly [secret: string, value: string];
 
-async function writeMarks(writer: MarkWriter, marks: readonly Mark[]): Promise<void> {
-  const view = writer.store.view();
-  const commands = marks.flatMap(([secret, value]) => {
+function markCommands({ store }: MarkWriter, marks: readonly Mark[]): readonly Command[] {
+  const view = store.view();
+  return marks.flatMap(([secret, value]) => {
     const key = keyOf(secret);
     return view.systemMetadata(key) === PERMANENT ? [] : [systemMetadataCommand(key, value)];
   });
-  await applyAll(writer, commands);
 }
 
 async function applyAll({ apply }: MarkWriter, commands: readonly Command[]): Promise<void> {

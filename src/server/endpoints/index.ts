@@ -29,6 +29,7 @@ export {
   isDescribedAsInitial,
   isSecretMarked,
   markSecretPermanently,
+  deleteTokens,
   markSecrets,
   pruneMarks,
 } from "./deleted-secrets.ts";

@@ -9,7 +9,6 @@ import {
   ANONYMOUS_SECRET,
   createUuid,
   GLOBAL_MANAGEMENT_ID,
-  isExpired,
   policyHash,
   tokenHash,
   ZERO_POLICY,
@@ -17,7 +16,7 @@ import {
   type Command,
 } from "../../model/index.ts";
 import type { Logger, Platform } from "../../platform/index.ts";
-import { markSecrets, pruneMarks } from "../endpoints/index.ts";
+import { deleteTokens, pruneMarks } from "../endpoints/index.ts";
 import { aclCommand, type Store } from "../state/index.ts";
 
 const PERIOD_MS = 1000;
@@ -58,13 +57,13 @@ export class TokenMaintenance implements Disposable {
   }
 
   async #run(): Promise<void> {
-    const { isPrimary } = this.#options;
+    const { store, isPrimary } = this.#options;
     try {
       await this.#deleteExpired();
       await pruneMarks(this.#options, this.#options.temporaryMarksMax);
       if (isPrimary) {
         await this.#upgradeLegacy();
-        for (const token of this.#candidates().legacy) await this.#convertLegacy(token);
+        for (const token of store.view().acl.legacyTokens()) await this.#convertLegacy(token);
       }
     } catch (error) {
       if (!this.#isClosed) {
@@ -74,30 +73,12 @@ export class TokenMaintenance implements Disposable {
     this.#schedule();
   }
 
-  /**
-   * Returns the tokens that need maintenance now or later. The store caches them until a token
-   * changes.
-   */
-  #candidates(): Candidates {
-    const evaluate = ({ acl }: ReturnType<Store["view"]>): Candidates => {
-      const tokens = acl.tokens();
-      return {
-        expiring: tokens.filter(({ ExpirationTime }) => ExpirationTime !== null),
-        legacy: tokens.filter(
-          ({ AccessorID, Type = "", Rules }) => AccessorID === "" || Type !== "" || Rules !== "",
-        ),
-      };
-    };
-    const { store } = this.#options;
-    return store.read("TokenMaintenance", evaluate).value;
-  }
-
   async #deleteExpired(): Promise<void> {
-    const { platform, logger, isPrimary, apply } = this.#options;
-    const wallMs = platform.clock.wallMs();
-    const expired = this.#candidates().expiring.filter(
-      (token) => (isPrimary || token.Local) && isExpired(token, wallMs),
-    );
+    const { platform, logger, store, isPrimary } = this.#options;
+    const expired = store
+      .view()
+      .acl.expiredTokens(platform.clock.wallMs())
+      .filter(({ Local }) => isPrimary || Local);
     for (const batch of batchesOf(expired)) {
       const locals = batch.filter(({ Local }) => Local).length;
       for (const [locality, amount] of [
@@ -106,14 +87,16 @@ export class TokenMaintenance implements Disposable {
       ] as const) {
         if (amount > 0) logger.info("deleting expired ACL tokens", { amount, locality });
       }
-      await markSecrets(this.#options, batch);
-      await apply(aclCommand.deleteTokens(...batch.map(({ AccessorID }) => AccessorID)));
+      await deleteTokens(this.#options, batch);
     }
   }
 
   async #upgradeLegacy(): Promise<void> {
-    const { platform, apply } = this.#options;
-    const tokens = this.#candidates().legacy.filter(({ AccessorID }) => AccessorID === "");
+    const { platform, store, apply } = this.#options;
+    const tokens = store
+      .view()
+      .acl.legacyTokens()
+      .filter(({ AccessorID }) => AccessorID === "");
     for (const batch of batchesOf(tokens)) {
       const upgraded = batch.map((token) => upgrade(token, createUuid(platform.random.bytes(16))));
       await apply(aclCommand.upgradeTokens(upgraded));
@@ -143,11 +126,6 @@ export class TokenMaintenance implements Disposable {
     };
     await apply(aclCommand.upgradeTokens([{ ...converted, Hash: tokenHash(converted) }]));
   }
-}
-
-interface Candidates {
-  readonly expiring: readonly AclToken[];
-  readonly legacy: readonly AclToken[];
 }
 
 function* batchesOf<T>(items: readonly T[]): Generator<readonly T[]> {

@@ -23,7 +23,7 @@ export {
   expiryOf,
   isOmission,
 } from "./describe-changes.ts";
-export { decodeEntryBytes, decodeRecordBytes, recordDecoder } from "./record-decoder.ts";
+export { decodeEntryBytes, decodeRecordBytes, decodeToken } from "./record-decoder.ts";
 export { commonLengthOf, escapeKeyPart, foldCase } from "./keys.ts";
 export { finishMigrationCommand, migratedEntriesOf } from "./legacy/intention-migration.ts";
 export {

@@ -211,6 +211,9 @@ export class OrderedSet<R> {
     this.#tree = tree;
   }
 
+  get size(): number {
+    return this.#tree.size;
+  }
   add(record: R): void {
     this.#tree.set(record, undefined);
   }

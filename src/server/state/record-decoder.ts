@@ -1,5 +1,6 @@
 /** Decodes the opaque records of the state store for reads. */
 import {
+  AclToken,
   entryOfRecord,
   FederationState,
   isConfigEntryKind,
@@ -24,6 +25,7 @@ export function recordDecoder<T extends TSchema>(schema: T): (record: OpaqueReco
   );
 }
 
+export const decodeToken = recordDecoder(AclToken);
 export const decodeIntention = recordDecoder(Intention);
 export const decodeFederationState = recordDecoder(FederationState);
 

@@ -108,7 +108,7 @@ export class Table<R, I extends string = never> {
    * The records that `TableSchema.queued` selects, in its order. The table must not change during
    * the iteration.
    */
-  get queue(): Iterable<R> {
+  get queue(): Iterable<R> & { readonly size: number } {
     return this.#queue;
   }
   get(key: string): R | undefined {

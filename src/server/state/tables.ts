@@ -15,7 +15,9 @@ import {
   PreparedQuery,
   Resource,
   Session,
+  SYSTEM_METADATA,
   SystemMetadataEntry,
+  TEMPORARY_MARK,
   TrustBundle,
   type HealthCheck,
   type Node,
@@ -23,6 +25,7 @@ import {
   type OpaqueRecord,
   type ServiceIntentions,
 } from "../../model/index.ts";
+import { TOKEN_INDEXES } from "./acl/token-indexes.ts";
 import { foldCase, joinKey, shortenKey, shortNodeKeyOf } from "./keys.ts";
 import { referenceKeysOf } from "./entry-references.ts";
 import { getIndex, getRecords, getText, OPAQUE_RECORD } from "./opaque-record.ts";
@@ -225,6 +228,7 @@ const CHECKS: TableRow<HealthCheck, "byInstance" | "byService" | "byStatus" | "b
     sizeOf: (check) => sizeOfRecord(check) - Math.floor(sizeOfRecord(check.ServiceTags) / 2),
   };
 
+const TOKENS = opaque((token) => getText(token, "SecretID"), folded("AccessorID"));
 const ENTRIES = opaque(
   (entry) => joinKey(foldCase(getText(entry, "Kind")), foldCase(getText(entry, "Name"))),
   (entry) => getRecords(entry, "Sources").map((source) => getText(source, "LegacyID")),
@@ -268,7 +272,8 @@ export const TABLES = {
   /** The ACL tokens. Their key is the secret, because legacy tokens have no accessor. */
   aclTokens: table(17, "ACLToken", OPAQUE_RECORD, {
     indexRow: "acl-tokens",
-    ...opaque((token) => getText(token, "SecretID"), folded("AccessorID")),
+    ...TOKENS,
+    indexes: { ...TOKENS.indexes, ...TOKEN_INDEXES },
   }),
   aclPolicies: table(19, "ACLPolicy", OPAQUE_RECORD, {
     indexRow: "acl-policies",
@@ -362,9 +367,15 @@ export const TABLES = {
     indexRow: "federation-states",
     ...opaque(folded("Datacenter")),
   }),
+  /** The queue has the temporary marks of deleted tokens, the oldest first. */
   systemMetadata: table(31, "SystemMetadata", msgpackCodec(SystemMetadataEntry), {
     indexRow: "system-metadata",
     key: ({ Key }) => foldCase(Key),
+    queued: {
+      includes: ({ Key, Value }) =>
+        Value === TEMPORARY_MARK && foldCase(Key).startsWith(SYSTEM_METADATA.markPrefix),
+      compare: (a, b) => a.ModifyIndex - b.ModifyIndex || compareTexts(a.Key, b.Key),
+    },
   }),
   // In a snapshot, the index table comes at this point.
   peerings: table(35, "Peering", codecs.PEERING, {

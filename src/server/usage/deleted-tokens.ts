@@ -4,10 +4,10 @@
  */
 import { createAuthorizer, policiesOfToken, type Authorizer } from "../../acl/index.ts";
 import { forEachInSteps, type Steps } from "../../collections/index.ts";
-import { AclToken, type OpaqueRecord } from "../../model/index.ts";
+import type { AclToken, OpaqueRecord } from "../../model/index.ts";
 import { SizedCache } from "../../platform/index.ts";
 import {
-  recordDecoder,
+  decodeToken,
   type PreparingObserver,
   type RecordChange,
   type Store,
@@ -18,8 +18,6 @@ import {
 const BYTES_MAX = 3_000_000;
 /** An estimate of a token's memory for each character of its JSON. */
 const BYTES_PER_CHAR = 3;
-
-const decodeToken = recordDecoder(AclToken);
 
 export interface DeletedToken {
   readonly token: AclToken;

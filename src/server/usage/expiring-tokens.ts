@@ -6,7 +6,7 @@ import { hash } from "node:crypto";
 import { forEachInSteps, type Steps } from "../../collections/index.ts";
 import { wallMsOf } from "../../encoding/go/index.ts";
 import {
-  AclToken,
+  type AclToken,
   DAY_MS,
   expirationMsOf,
   type ExpiringToken,
@@ -15,7 +15,7 @@ import {
 import { SizedCache, type Clock } from "../../platform/index.ts";
 import {
   foldCase,
-  recordDecoder,
+  decodeToken,
   type CommandStamp,
   type PreparingObserver,
   type RecordChange,
@@ -54,8 +54,6 @@ const notices = new WeakMap<object, number>();
 const EXPIRED_MAX = 1024;
 /** The leader deletes a token by its own clock, which can be ahead of this server's. */
 const CLOCK_SLACK_MS = 60_000;
-
-const decodeToken = recordDecoder(AclToken);
 
 const hashOf = (secret: string): string => hash("sha256", secret, "base64");
 

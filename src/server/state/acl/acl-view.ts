@@ -9,15 +9,17 @@ import {
   AclBindingRule,
   AclPolicy,
   AclRole,
-  AclToken,
+  type AclToken,
+  isExpired,
   type AclLink,
+  type OpaqueRecord,
 } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { getText } from "../opaque-record.ts";
-import { recordDecoder } from "../record-decoder.ts";
+import { decodeToken, recordDecoder } from "../record-decoder.ts";
 import type { TableReader } from "../tables.ts";
+import { timeKeyOf } from "./token-indexes.ts";
 
-const decodeToken = recordDecoder(AclToken);
 const decodePolicy = recordDecoder(AclPolicy);
 const decodeRole = recordDecoder(AclRole);
 const decodeBindingRule = recordDecoder(AclBindingRule);
@@ -67,6 +69,25 @@ export class AclView {
   tokens(isWanted: (token: AclToken) => boolean = () => true): AclToken[] {
     const stored = this.#table("aclTokens").rows.values().map(decodeToken);
     return select(stored, isWanted, (token) => this.#withCurrentLinks(token));
+  }
+  /** Returns the tokens from the logins with an auth method, sorted by secret. */
+  tokensOfMethod(name: string): AclToken[] {
+    const prefix = joinKey(foldCase(name), "");
+    return this.#readTokens(this.#table("aclTokens").index("byMethod").values(prefix));
+  }
+  /** Returns the tokens that have expired at a time, the earliest first. */
+  expiredTokens(wallMs: number): AclToken[] {
+    const end = timeKeyOf(wallMs + 1);
+    const found: OpaqueRecord[] = [];
+    for (const [key, record] of this.#table("aclTokens").index("byExpiration").entries()) {
+      if (key >= end) break;
+      found.push(record);
+    }
+    return this.#readTokens(found).filter((token) => isExpired(token, wallMs));
+  }
+  /** Returns the tokens that lack an accessor, or have a type or rules of their own. */
+  legacyTokens(): AclToken[] {
+    return this.#readTokens(this.#table("aclTokens").index("legacy").values());
   }
 
   policy(id: string): AclPolicy | undefined {
@@ -130,6 +151,10 @@ export class AclView {
   /** Returns all auth methods, sorted by name. */
   authMethods(): AclAuthMethod[] {
     return this.#table("aclAuthMethods").rows.values().map(decodeAuthMethod);
+  }
+
+  #readTokens(records: readonly OpaqueRecord[]): AclToken[] {
+    return records.map((record) => this.#withCurrentLinks(decodeToken(record)));
   }
 
   #withCurrentLinks(token: AclToken): AclToken {

@@ -12,7 +12,7 @@ import type { Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import { goQuote } from "../../../encoding/go/index.ts";
 import {
-  AclToken,
+  type AclToken,
   ANONYMOUS_ACCESSOR_ID,
   BUILT_IN_POLICIES,
   tokenHash,
@@ -21,11 +21,9 @@ import {
 import { decodeGoText, type AnyValue } from "../../../encoding/msgpack/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
 import { getIndex, getRecord, getRecords, getText, getTexts } from "../opaque-record.ts";
-import { recordDecoder } from "../record-decoder.ts";
+import { decodeToken } from "../record-decoder.ts";
 import { indexRow } from "../tables.ts";
 import type { WriteTx } from "../write-tx.ts";
-
-const decodeToken = recordDecoder(AclToken);
 
 /** Returns the hash of a token as a stored record has it. */
 export function hashText(token: AclToken): string {
@@ -317,11 +315,8 @@ export function* applyAuthMethodDelete(tx: WriteTx, request: OpaqueRecord): Step
       tx.deleteOpaque("aclBindingRules", rules.keyOf(rule));
     }
     const tokens = tx.tables.aclTokens;
-    for (const token of tokens.rows.values()) {
-      const isOfMethod = foldCase(getText(token, "AuthMethod")) === method;
-      if (isOfMethod && (token["Local"] === true) === isLocal) {
-        tx.deleteOpaque("aclTokens", tokens.keyOf(token));
-      }
+    for (const token of tokens.index("byMethod").values(joinKey(method, ""))) {
+      if ((token["Local"] === true) === isLocal) tx.deleteOpaque("aclTokens", tokens.keyOf(token));
       yield;
     }
     tx.deleteOpaque("aclAuthMethods", method);

@@ -5,6 +5,7 @@
  */
 import { encodeGoText } from "../../encoding/msgpack/index.ts";
 import { CONFIG_ENTRIES, type ConfigEntry, type ConfigEntryKind } from "./config-entry.ts";
+import { SourceIntention } from "./intention.ts";
 import {
   fieldKind,
   valuesOf,
@@ -121,6 +122,9 @@ function hashStruct(schema: FieldSchema, record: Fields): Hash {
   return hash;
 }
 
+/** The versions of an entry share their unchanged sources, so each is hashed once. */
+const hashSource = oncePer((source: Fields) => hashStruct(SourceIntention, source));
+
 /**
  * Computes the hash of a value with this schema.
  *
@@ -132,7 +136,9 @@ function hashOf(schema: FieldSchema, value: unknown, kind = fieldKind(schema)): 
   }
   switch (kind) {
     case "struct":
-      return hashStruct(schema, value as Fields);
+      return schema["x-struct"] === "SourceIntention"
+        ? hashSource(value as Fields)
+        : hashStruct(schema, value as Fields);
     case "list":
       return hashList(value as readonly unknown[], (item) => hashOf(schema.items ?? {}, item));
     case "map":

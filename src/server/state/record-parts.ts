@@ -30,7 +30,10 @@ export const part = {
   imported: "imported",
 };
 
-export function partsOfEntry(entry: OpaqueRecord): readonly string[] {
+/** Leaves out the sources that the entry shares with its successor. */
+export function partsOfEntry(entry: OpaqueRecord, successor: OpaqueRecord = {}): readonly string[] {
+  const shared = new Set(getRecords(successor, "Sources"));
+  const sources = getRecords(entry, "Sources").filter((source) => !shared.has(source));
   const kind = getText(entry, "Kind");
   const nameOf = (record: OpaqueRecord): string => getText(record, "Name");
   const linked = [entry, ...getRecords(entry, "Listeners")].flatMap((one) =>
@@ -38,7 +41,7 @@ export function partsOfEntry(entry: OpaqueRecord): readonly string[] {
   );
   return [
     part.kind(kind),
-    ...getRecords(entry, "Sources").map((source) => part.source(nameOf(source))),
+    ...sources.map((source) => part.source(nameOf(source))),
     ...linked.map((service) => part.linked(kind, nameOf(service))),
   ];
 }

@@ -33,9 +33,9 @@ export interface TableSchema<R, I extends string> {
   readonly counted?: (record: R) => readonly Property[];
   /**
    * The parts of the table that a record is in, besides that of its key (record-parts.ts). Without
-   * this function, the table has no parts.
+   * this function, the table has no parts. It may leave out those of the record's successor.
    */
-  readonly parts?: (record: R) => readonly string[];
+  readonly parts?: (record: R, successor?: R) => readonly string[];
   /** The memory of a record without its keys, in bytes; default: `sizeOfRecord`. */
   readonly sizeOf?: (record: R) => number;
   readonly onPut?: (record: R) => void;
@@ -210,10 +210,10 @@ export class Table<R, I extends string = never> {
     return this.hasParts ? `${this.dependency}\0${part}` : this.dependency;
   }
   /** Returns the dependencies on the parts that a record is in. */
-  partsOf(record: R | undefined): readonly string[] {
+  partsOf(record: R | undefined, successor?: R): readonly string[] {
     const { key, parts } = this.#schema;
     if (parts === undefined || record === undefined) return [];
-    return [key(record), ...parts(record)].map((part) => this.dependencyOn(part));
+    return [key(record), ...parts(record, successor)].map((part) => this.dependencyOn(part));
   }
   /** Returns the keys of a record in a secondary index, whether or not the table has the record. */
   indexKeysOf(index: I, record: R): readonly string[] {

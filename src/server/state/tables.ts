@@ -83,11 +83,11 @@ const table = <R, X extends IndexRow, I extends string = never>(
 const opaque = (
   key: (record: OpaqueRecord) => string,
   secondaryKeyOf: (record: OpaqueRecord) => string | readonly string[] = () => "",
-  partsOf: (record: OpaqueRecord) => readonly string[] = () => NONE,
+  partsOf: (record: OpaqueRecord, successor?: OpaqueRecord) => readonly string[] = () => NONE,
 ) => ({
   key,
-  parts: (record: OpaqueRecord) =>
-    partsOf(record)
+  parts: (record: OpaqueRecord, successor?: OpaqueRecord) =>
+    partsOf(record, successor)
       .concat(secondaryKeyOf(record))
       .filter((one) => one !== ""),
   indexes: {

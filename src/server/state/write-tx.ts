@@ -119,7 +119,7 @@ export class WriteTx {
     const previous = table.putAt(key, record);
     this.#undo.push({ table, key, previous, next: record });
     this.#invalidate(table.dependency);
-    this.#invalidateParts(table, previous);
+    this.#invalidateParts(table, previous, record);
     this.#invalidateParts(table, record);
   }
 
@@ -231,8 +231,12 @@ export class WriteTx {
     if (this.peer === "") this.#changed.add(name);
     else this.#changed.add(dependency.ofPeer(foldCase(this.peer), name)).add(dependency.imported());
   }
-  #invalidateParts<R, I extends string>(table: Table<R, I>, record: R | undefined): void {
-    if (table.hasParts) for (const name of table.partsOf(record)) this.#invalidate(name);
+  #invalidateParts<R, I extends string>(
+    table: Table<R, I>,
+    record: R | undefined,
+    successor?: R,
+  ): void {
+    if (table.hasParts) for (const name of table.partsOf(record, successor)) this.#invalidate(name);
   }
   invalidateKey(key: string): void {
     this.#changedKeys.push(key);

@@ -19,6 +19,7 @@ import {
   type ServiceIntentions,
 } from "../../../model/index.ts";
 import { OPAQUE_RECORD } from "../opaque-record.ts";
+import { part } from "../record-parts.ts";
 import { sizeOfConfigEntry, sizeOfOpaqueRecord } from "../record-size.ts";
 import { Store } from "../store.ts";
 import { systemMetadataCommand } from "../system-metadata-write.ts";
@@ -76,6 +77,16 @@ test("the size limit and the history encode no source again", () => {
     return encoded.mock.calls.length;
   });
   expect(many).toBe(few);
+});
+
+test("the write of an intention names the part of each unchanged source once", () => {
+  const store = storeWithSources(20);
+  const read = () => store.read("match", (view) => view.intentions.match("source", "other-3"));
+  const before = read();
+  using named = vi.spyOn(part, "source");
+  apply(store, allow("other-1"));
+  expect(named.mock.calls.length).toBe(22);
+  expect(read() === before).toBe(false);
 });
 
 test("an entry with shared sources equals one that is converted whole", () => {

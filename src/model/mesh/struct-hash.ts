@@ -123,7 +123,7 @@ function hashStruct(schema: FieldSchema, record: Fields): Hash {
 }
 
 /** The versions of an entry share their unchanged sources, so each is hashed once. */
-const hashSource = oncePer((source: Fields) => hashStruct(SourceIntention, source));
+const hashSource = oncePer((source: Fields) => hashStruct(SourceIntention as TSchema, source));
 
 /**
  * Computes the hash of a value with this schema.

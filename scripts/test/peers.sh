@@ -194,6 +194,12 @@ WRAPPER
 }
 provide nginx get_nginx
 
+get_caddy() {
+  unpack bookworm caddy
+  save usr/bin/caddy
+}
+provide caddy get_caddy
+
 # get_from_go PROGRAM MODULE@VERSION: builds a program that neither Debian nor conda-forge has.
 get_from_go() {
   export GOBIN=$home/root GOTOOLCHAIN=auto CGO_ENABLED=0
@@ -328,6 +334,8 @@ provide_tree container-runtime bookworm containerd runc containernetworking-plug
 
 provide_tree docker-20 bookworm docker.io tini libdevmapper1.02.1
 provide_tree docker-26 trixie docker.io docker-cli tini
+provide_tree podman-4 bookworm podman conmon golang-github-containers-common libdevmapper1.02.1 libgpgme11 libassuan0 \
+  libsubid4 libglib2.0-0
 
 provide_tree arm64-emulator bookworm qemu-user-static libc6-arm64-cross libstdc++6-arm64-cross libgcc-s1-arm64-cross \
   libatomic1-arm64-cross

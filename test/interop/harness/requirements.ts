@@ -40,14 +40,14 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 
 /** Tags that need the program of their name in `PATH`. */
 const COMMANDS = `
-  age apt-get busybox cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
+  age apt-get busybox caddy cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
   libfaketime mvn nginx node-consul nomad openssl patroni perl pkill postgres prometheus promtool psql python-consul python3 redis-cli redis-server rpmbuild
   serf systemd-notify terraform-provider-consul tofu traefik unbound vault zsh`
   .trim()
   .split(/\s+/);
 
 /** Tags that need the tree of their name: unpacked packages for a `Box` of the platform tests. */
-const TREES = ["container-runtime", "docker-20", "docker-26", "kubernetes"];
+const TREES = ["container-runtime", "docker-20", "docker-26", "kubernetes", "podman-4"];
 
 const BOX_SCRIPT = fileURLToPath(new URL("../platforms/box.sh", import.meta.url));
 /**

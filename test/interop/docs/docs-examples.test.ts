@@ -34,6 +34,7 @@ const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "docs/services/local-ports.md": ["python3"],
   "docs/services/own-machine.md": ["python3"],
   "docs/services/nginx.md": ["nginx", "consul-template", "python3"],
+  "docs/services/caddy.md": ["caddy", "python3"],
   "docs/services/canary.md": ["python3"],
   "docs/mesh/envoy.md": ["envoy"],
   "docs/mesh/api-gateway.md": ["envoy"],

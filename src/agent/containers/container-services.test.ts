@@ -1,66 +1,72 @@
 import { describe, expect, test } from "vitest";
 import { SECOND } from "../../encoding/go/index.ts";
-import { servicesOfContainer, withContainerHealth, type Container } from "./container-services.ts";
+import {
+  namesService,
+  servicesOfContainer,
+  withContainerHealth,
+  type Container,
+  type Inspection,
+} from "./container-services.ts";
 
-const PUBLISHED = { IP: "0.0.0.0", PrivatePort: 80, PublicPort: 8080, Type: "tcp" };
+type Inspected = Container & Inspection;
+
+const PUBLISHED = { HostIp: "0.0.0.0", HostPort: "8080" };
 
 const container = (
   Labels: Readonly<Record<string, string>>,
-  fields: Partial<Container> = {},
-): Container => ({
+  Ports: NonNullable<NonNullable<Inspection["NetworkSettings"]>["Ports"]> = {
+    "80/tcp": [PUBLISHED],
+  },
+): Inspected => ({
   Id: "0123456789abcdef",
   Names: ["/web.1"],
-  Ports: [PUBLISHED],
   Labels,
-  ...fields,
+  State: { Status: "running" },
+  NetworkSettings: { Ports },
 });
 
 const OWN_PORT = { SERVICE_NAME: "web", SERVICE_PORT: "80" };
-const inNetwork = (NetworkMode: string, addresses = {}): Container =>
-  container(OWN_PORT, {
-    Ports: [],
-    HostConfig: { NetworkMode },
-    NetworkSettings: { Networks: { [NetworkMode]: addresses } },
-  });
-const OTHERS = [
-  { ...inNetwork("bridge", { IPAddress: "172.17.0.9" }), Id: "bridged" },
-  { ...inNetwork("host"), Id: "hosted" },
-];
+const inNetwork = (NetworkMode: string, addresses = {}): Inspected => ({
+  ...container(OWN_PORT),
+  HostConfig: { NetworkMode },
+  NetworkSettings: { Ports: { "80/tcp": null }, Networks: { a: null, [NetworkMode]: addresses } },
+});
+/** A container in a pod of Podman that publishes two ports. */
+const inPod = (labels: Readonly<Record<string, string>>): Inspected => ({
+  ...container(labels, { "70/tcp": [{ HostPort: "7070" }], "80/tcp": [PUBLISHED] }),
+  networkOwner: inNetwork("bridge", { IPAddress: "10.88.0.2" }),
+});
 
-const HOST = { nodeName: "n1", checkAddress: "10.0.0.7", containers: [] };
+const servicesOf = (given: Inspected) =>
+  servicesOfContainer(given, given, { nodeName: "n1", checkAddress: "10.0.0.7" });
 
 /** Returns `id name address:port` of each service. */
-const endpointsOf = (given: Container): string[] =>
-  servicesOfContainer(given, { ...HOST, containers: [given, ...OTHERS] }).services.map(
+const endpointsOf = (given: Inspected): string[] =>
+  (namesService(given) ? servicesOf(given).services : []).map(
     ({ ID, Name, Address, Port }) => `${ID} ${Name} ${Address}:${Port}`,
   );
 
 describe("the services of a container", () => {
-  test.each<[string, Container, string[]]>([
+  test.each<[string, Inspected, string[]]>([
     ["no label", container({}), []],
     ["another label", container({ SERVICE_TAGS: "a" }), []],
     ["SERVICE_NAME", container({ SERVICE_NAME: "web" }), ["n1:web.1:80 web :8080"]],
     ["SERVICE_IGNORE", container({ SERVICE_NAME: "web", SERVICE_IGNORE: "true" }), []],
     [
       "a port published for IPv4 and IPv6",
-      container({ SERVICE_NAME: "web" }, { Ports: [PUBLISHED, { ...PUBLISHED, IP: "::" }] }),
+      container({ SERVICE_NAME: "web" }, { "80/tcp": [PUBLISHED, { ...PUBLISHED, HostIp: "::" }] }),
       ["n1:web.1:80 web :8080"],
     ],
     [
       "a port published on one address",
-      container({ SERVICE_NAME: "web" }, { Ports: [{ ...PUBLISHED, IP: "10.0.0.1" }] }),
+      container({ SERVICE_NAME: "web" }, { "80/tcp": [{ ...PUBLISHED, HostIp: "10.0.0.1" }] }),
       ["n1:web.1:80 web 10.0.0.1:8080"],
     ],
     [
       "a port published on loopback and on another address",
       container(
         { SERVICE_NAME: "web" },
-        {
-          Ports: [
-            { ...PUBLISHED, IP: "127.0.0.1" },
-            { ...PUBLISHED, IP: "10.0.0.1" },
-          ],
-        },
+        { "80/tcp": ["127.0.0.1", "10.0.0.1"].map((HostIp) => ({ ...PUBLISHED, HostIp })) },
       ),
       ["n1:web.1:80 web 10.0.0.1:8080"],
     ],
@@ -68,16 +74,13 @@ describe("the services of a container", () => {
       "two ports, of which one has a name and an ID",
       container(
         { SERVICE_NAME: "web", SERVICE_53_NAME: "dns", SERVICE_53_ID: "d" },
-        { Ports: [PUBLISHED, { PrivatePort: 53, PublicPort: 53, Type: "udp" }] },
+        { "80/tcp": [PUBLISHED], "53/udp": [{ HostPort: "53" }] },
       ),
       ["n1:web.1:80 web-80 :8080", "d dns :53"],
     ],
     [
       "SERVICE_PORT without a published port",
-      container(
-        { SERVICE_NAME: "web", SERVICE_PORT: "80" },
-        { Ports: [], NetworkSettings: { Networks: { a: null, b: { IPAddress: "172.17.0.2" } } } },
-      ),
+      inNetwork("bridge", { IPAddress: "172.17.0.2" }),
       ["n1:web.1:80 web 172.17.0.2:80"],
     ],
     ["no address", inNetwork("bridge", { IPAddress: "" }), []],
@@ -88,15 +91,19 @@ describe("the services of a container", () => {
       ["n1:web.1:80 web fd00::2:80"],
     ],
     ["the network of the host", inNetwork("host"), ["n1:web.1:80 web :80"]],
-    ["a shared network", inNetwork("container:bridged"), ["n1:web.1:80 web 172.17.0.9:80"]],
-    ["a shared network of the host", inNetwork("container:hosted"), ["n1:web.1:80 web :80"]],
-    ["the network of a container that has ended", inNetwork("container:ended"), []],
+    ["a published port of its pod", inPod(OWN_PORT), ["n1:web.1:80 web :8080"]],
+    ["a name for a port of its pod", inPod({ SERVICE_80_NAME: "web" }), ["n1:web.1:80 web :8080"]],
+    [
+      "a port that its pod does not publish",
+      inPod({ ...OWN_PORT, SERVICE_PORT: "8" }),
+      ["n1:web.1:8 web 10.88.0.2:8"],
+    ],
   ])("with %s", (_title, given, expected) => {
     expect(endpointsOf(given)).toStrictEqual(expected);
   });
 
   test("have tags, metadata and a check from their labels", () => {
-    const { services, problems } = servicesOfContainer(
+    const { services, problems } = servicesOf(
       container({
         SERVICE_NAME: "web",
         SERVICE_TAGS: "a, b\\,c",
@@ -106,7 +113,6 @@ describe("the services of a container", () => {
         SERVICE_CHECK_INTERVAL: "5s",
         SERVICE_CHECK_TIMEOUT: "soon",
       }),
-      HOST,
     );
     expect(services).toMatchObject([
       {
@@ -127,7 +133,7 @@ describe("the services of a container", () => {
         { [label]: "" },
         { [label]: "true", [`SERVICE_80_CHECK_${kind}`]: "False" },
       ]) {
-        const found = servicesOfContainer(container({ SERVICE_NAME: "web", ...labels }), HOST);
+        const found = servicesOf(container({ SERVICE_NAME: "web", ...labels }));
         expect(found).toMatchObject({ services: [{ Checks: [] }], problems: [] });
       }
     },
@@ -135,13 +141,13 @@ describe("the services of a container", () => {
 
   test("have the next kind of check if one is turned off", () => {
     const labels = { SERVICE_NAME: "web", SERVICE_CHECK_HTTP: "false", SERVICE_CHECK_TCP: "true" };
-    const { services } = servicesOfContainer(container(labels), HOST);
+    const { services } = servicesOf(container(labels));
     expect(services).toMatchObject([{ Checks: [{ HTTP: "", TCP: "10.0.0.7:8080" }] }]);
   });
 
   test("never have a script, which would run outside of the container", () => {
     const labels = { SERVICE_NAME: "web", SERVICE_CHECK_SCRIPT: "rm -rf /" };
-    const { services, problems } = servicesOfContainer(container(labels), HOST);
+    const { services, problems } = servicesOf(container(labels));
     expect(services).toMatchObject([{ Checks: [] }]);
     expect(problems).toHaveLength(1);
   });
@@ -155,7 +161,7 @@ test.each([
   [{ Status: "starting" }, ["critical"]],
   [{ Status: "unhealthy" }, ["critical"]],
 ])("a container with the health %j has the checks %j", (Health, expected) => {
-  const { services } = servicesOfContainer(container({ SERVICE_NAME: "web" }), HOST);
+  const { services } = servicesOf(container({ SERVICE_NAME: "web" }));
   const checks = services.flatMap(
     (service) => withContainerHealth(service, { Status: "running", Health }).Checks ?? [],
   );

@@ -9,32 +9,15 @@ import { SECOND, formatDuration, parseDuration } from "../../encoding/go/index.t
 import { CheckDefinition, ServiceDefinition, zeroValue } from "../../model/index.ts";
 import { hostPort } from "../../platform/index.ts";
 
-/** A container in the answer to `GET /containers/json` of the Docker Engine API. */
+/**
+ * A container in the answer to `GET /containers/json` of the Docker Engine API. Its settings come
+ * from its inspection, because Podman's list has no network mode, and only the first port of a
+ * range.
+ */
 export interface Container {
   readonly Id: string;
   readonly Names?: readonly string[] | null;
-  /** Like `Status` in `ContainerState`, but it can be out of date. */
-  readonly State?: string;
   readonly Labels?: Readonly<Record<string, string>> | null;
-  readonly Ports?: readonly ContainerPort[] | null;
-  /**
-   * The container's network mode: `host`, `container:ID` for the network of another container, or
-   * the name of a network.
-   */
-  readonly HostConfig?: { readonly NetworkMode?: string };
-  readonly NetworkSettings?: {
-    readonly Networks?: Readonly<Record<string, ContainerAddresses | null>> | null;
-  };
-}
-interface ContainerAddresses {
-  readonly IPAddress?: string;
-  readonly GlobalIPv6Address?: string;
-}
-interface ContainerPort {
-  readonly IP?: string;
-  readonly PrivatePort: number;
-  readonly PublicPort?: number;
-  readonly Type?: string;
 }
 
 /** The answer to `GET /containers/ID/json`. */
@@ -48,15 +31,30 @@ export interface Inspection {
     readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
   };
   readonly HostConfig?: {
-    /** The ports to publish, by keys such as `80/tcp`. */
-    readonly PortBindings?: Readonly<Record<string, readonly PortBinding[] | null>> | null;
+    /** `host`, `container:ID` for the network of another container, or the name of a network. */
+    readonly NetworkMode?: string;
+    /** The ports to publish. */
+    readonly PortBindings?: PortBindings | null;
     readonly PublishAllPorts?: boolean;
   };
+  readonly NetworkSettings?: {
+    /** The ports that are published now. */
+    readonly Ports?: PortBindings | null;
+    readonly Networks?: Readonly<Record<string, ContainerAddresses | null>> | null;
+  };
+  /** The inspection of the container whose network this one uses. The watch adds this field. */
+  readonly networkOwner?: Inspection;
 }
+/** Has keys such as `80/tcp`. */
+type PortBindings = Readonly<Record<string, readonly PortBinding[] | null>>;
 interface PortBinding {
   readonly HostIp?: string;
-  /** A port, a range of ports, or "" for any port. */
+  /** A port. Among the ports to publish, it can also be a range of ports, or "" for any port. */
   readonly HostPort?: string;
+}
+interface ContainerAddresses {
+  readonly IPAddress?: string;
+  readonly GlobalIPv6Address?: string;
 }
 
 export interface ContainerState {
@@ -88,8 +86,6 @@ export interface ContainerHost {
   readonly nodeName: string;
   /** The address at which checks probe a service that has the address of the node. */
   readonly checkAddress: string;
-  /** All running containers, because a container can use the network of another one. */
-  readonly containers: readonly Container[];
 }
 
 /**
@@ -172,32 +168,40 @@ export function withContainerHealth(
   return { ...service, Checks: [...(service.Checks ?? []), check] };
 }
 
-/**
- * Returns one service for each named port of a container; none if its labels name no service.
- *
- * @param restarting the inspection of a container that waits for its restart. Such a container has
- *   neither ports nor an address, so its settings say which services it has. They lack the checks
- *   of the labels, so that no result from before the crash counts after the restart.
- */
-export function servicesOfContainer(
-  container: Container,
-  { nodeName, checkAddress, containers }: ContainerHost,
-  restarting?: Inspection,
-): ContainerServices {
-  const labels = new Map(
-    Object.entries(container.Labels ?? {})
+/** Returns the labels of a container that begin with `SERVICE_`, without that prefix. */
+const serviceLabelsOf = ({ Labels }: Container): Map<string, string> =>
+  new Map(
+    Object.entries(Labels ?? {})
       .filter(([label]) => label.startsWith("SERVICE_"))
       .map(([label, value]) => [label.slice("SERVICE_".length), value]),
   );
-  const problems: string[] = [];
-  if (labels.size === 0 || isTrue(labels.get("IGNORE"))) {
-    return { services: [], problems, loopbackPorts: [] };
-  }
 
-  const ports = restarting
-    ? configuredPortsOf(restarting)
-    : (container.Ports ?? []).filter(({ PublicPort }) => PublicPort);
-  const ownAddress = ownAddressOf(container, containers) ?? (restarting && NO_ADDRESS);
+/** Returns whether the labels of a container ask for a service. */
+export function namesService(container: Container): boolean {
+  const labels = serviceLabelsOf(container);
+  const hasName = [...labels].some(([label, name]) => /(?:^|_)NAME$/.test(label) && name);
+  return hasName && !isTrue(labels.get("IGNORE"));
+}
+
+/**
+ * Returns one service for each named port of a container that `namesService` accepts.
+ *
+ * A container that waits for its restart has neither ports nor an address, so its settings say
+ * which services it has. They lack the checks of the labels, so that no result from before the
+ * crash counts after the restart.
+ */
+export function servicesOfContainer(
+  container: Container,
+  inspection: Inspection,
+  { nodeName, checkAddress }: ContainerHost,
+): ContainerServices {
+  const labels = serviceLabelsOf(container);
+  const problems: string[] = [];
+  const isRestarting = inspection.State.Status === "restarting";
+  const ports = isRestarting
+    ? configuredPortsOf(inspection)
+    : publishedPortsOf(inspection, labels.get("PORT"));
+  const ownAddress = ownAddressOf(inspection) ?? (isRestarting ? NO_ADDRESS : undefined);
   const endpoints = endpointsOf(ports, labels, ownAddress).filter(
     ({ port }) => !isTrue(labels.get(`${port}_IGNORE`)),
   );
@@ -208,10 +212,7 @@ export function servicesOfContainer(
     const name = own ?? (endpoints.length > 1 && shared ? `${shared}-${endpoint.port}` : shared);
     return name ? [{ name, endpoint, settings }] : [];
   });
-  if (
-    named.length === 0 &&
-    [...labels].some(([label, name]) => /(?:^|_)NAME$/.test(label) && name)
-  ) {
+  if (named.length === 0) {
     problems.push(
       "the container publishes no such port: publish it, or set SERVICE_PORT and give the container an address",
     );
@@ -233,7 +234,7 @@ export function servicesOfContainer(
         [CONTAINER_META.source]: SOURCE,
         [CONTAINER_META.id]: container.Id.slice(0, 12),
       },
-      Checks: check === undefined || restarting ? [] : [check],
+      Checks: check === undefined || isRestarting ? [] : [check],
     };
   });
   const loopbackPorts = named
@@ -242,17 +243,29 @@ export function servicesOfContainer(
   return { services, problems, loopbackPorts };
 }
 
-/** Returns the ports that a container publishes when it runs. One that the engine chooses is 0. */
-function configuredPortsOf({ Config, HostConfig }: Inspection): ContainerPort[] {
+/** Returns the ports that a container publishes when it runs. */
+function configuredPortsOf({ Config, HostConfig }: Inspection): PortBindings {
   const bindings = HostConfig?.PortBindings ?? {};
   const exposed = HostConfig?.PublishAllPorts ? Config?.ExposedPorts : {};
-  return Object.keys({ ...exposed, ...bindings }).flatMap((key) => {
-    const [port, Type = "tcp"] = key.split("/");
-    const published: readonly PortBinding[] = bindings[key]?.length ? bindings[key] : [{}];
-    return published.map(({ HostIp: IP = "", HostPort }) => {
-      return { IP, PrivatePort: Number(port), PublicPort: Number(HostPort) || 0, Type };
-    });
-  });
+  return Object.fromEntries(
+    Object.keys({ ...exposed, ...bindings }).map((key) => [
+      key,
+      bindings[key]?.length ? bindings[key] : [{}],
+    ]),
+  );
+}
+
+/**
+ * Returns the ports that a running container publishes. Podman reports all ports of a shared
+ * network, such as a pod's, for each of its containers. `ownPort` then selects this container's.
+ */
+function publishedPortsOf(
+  { NetworkSettings, networkOwner }: Inspection,
+  ownPort: string | undefined,
+): PortBindings {
+  const ports = NetworkSettings?.Ports ?? {};
+  if (networkOwner === undefined || !ownPort) return ports;
+  return Object.fromEntries(Object.entries(ports).filter(([key]) => key.startsWith(`${ownPort}/`)));
 }
 
 interface Endpoint {
@@ -260,6 +273,7 @@ interface Endpoint {
   readonly port: number;
   /** The address at which clients reach the port, or "" for the address of the node. */
   readonly address: string;
+  /** It is 0 while the engine has yet to choose it. */
   readonly publicPort: number;
   /** The port as the IDs of Registrator have it, such as `8080` or `53:udp`. */
   readonly id: string;
@@ -269,15 +283,10 @@ interface Endpoint {
  * Returns the address of the container: "" if it uses the network of the node, and undefined if it
  * has none.
  */
-function ownAddressOf(container: Container, all: readonly Container[]): string | undefined {
-  const mode = container.HostConfig?.NetworkMode ?? "";
-  if (mode === "host") return "";
-  if (mode.startsWith("container:")) {
-    const others = all.filter((other) => other !== container);
-    const owner = others.find(({ Id }) => mode === `container:${Id}`);
-    return owner && ownAddressOf(owner, others);
-  }
-  const networks = Object.values(container.NetworkSettings?.Networks ?? {});
+function ownAddressOf(inspection: Inspection): string | undefined {
+  const { HostConfig, NetworkSettings } = inspection.networkOwner ?? inspection;
+  if (HostConfig?.NetworkMode === "host") return "";
+  const networks = Object.values(NetworkSettings?.Networks ?? {});
   return [
     ...networks.map((network) => network?.IPAddress),
     ...networks.map((network) => network?.GlobalIPv6Address),
@@ -286,24 +295,27 @@ function ownAddressOf(container: Container, all: readonly Container[]): string |
 
 /** Returns the published ports; without any, `SERVICE_PORT` at the container's own address. */
 function endpointsOf(
-  published: readonly ContainerPort[],
+  published: PortBindings,
   labels: ReadonlyMap<string, string>,
   ownAddress: string | undefined,
 ): Endpoint[] {
-  const endpoints = new Map<string, Endpoint>();
-  for (const { IP = "", PrivatePort: port, PublicPort = 0, Type = "tcp" } of published) {
-    const id = Type === "tcp" ? String(port) : `${port}:${Type}`;
-    // A port is listed once for each of its addresses. The first one counts, unless it is a
+  const endpoints: Endpoint[] = [];
+  for (const [key, bindings] of Object.entries(published)) {
+    // A port has one binding for each of its addresses. The first one counts, unless it is a
     // loopback address and other machines can reach a later one.
-    const first = endpoints.get(id);
-    if (first !== undefined && (!isLoopbackIp(first.address) || isLoopbackIp(IP))) continue;
-    const address = ANY_ADDRESSES.has(IP) ? "" : IP;
-    endpoints.set(id, { id, port, address, publicPort: PublicPort });
+    const binding = bindings?.find(({ HostIp = "" }) => !isLoopbackIp(HostIp)) ?? bindings?.[0];
+    if (binding === undefined) continue;
+    const { HostIp = "", HostPort } = binding;
+    const [port = "", type = "tcp"] = key.split("/");
+    endpoints.push({
+      id: type === "tcp" ? port : `${port}:${type}`,
+      port: Number(port),
+      address: ANY_ADDRESSES.has(HostIp) ? "" : HostIp,
+      publicPort: Number(HostPort) || 0,
+    });
   }
   const own = Number(labels.get("PORT") ?? 0);
-  if (endpoints.size > 0 || !Number.isInteger(own) || own < 1 || own > 65535) {
-    return [...endpoints.values()];
-  }
+  if (endpoints.length > 0 || !Number.isInteger(own) || own < 1 || own > 65535) return endpoints;
   // Without an address, the service would get that of the node, where another program can have this
   // port.
   if (ownAddress === undefined) return [];

@@ -27,7 +27,7 @@ const web = (id: string, inspected: Listed["inspected"] = { Status: "running" })
   inspected,
   Id: id.repeat(12),
   Names: [`/web.${id}`],
-  Ports: [{ PrivatePort: 80, PublicPort: 8080, Type: "tcp" }],
+  settings: { NetworkSettings: { Ports: { "80/tcp": [{ HostPort: "8080" }] } } },
   Labels: { SERVICE_NAME: "web" },
 });
 
@@ -40,8 +40,9 @@ async function startEngine({ network, clock }: SimPlatform, initial: Listed[], p
       running.find(({ Id }) => request.url === `/containers/${Id}/json`) ?? {};
     if (inspected === "no response") return;
     response.writeHead(inspected === "not found" ? 404 : 200);
-    if (request.url === "/containers/json") response.end(JSON.stringify(running));
-    else if (inspected !== undefined) {
+    if (request.url === "/containers/json") {
+      response.end(JSON.stringify(running.map(({ Id, Names, Labels }) => ({ Id, Names, Labels }))));
+    } else if (inspected !== undefined) {
       response.end(JSON.stringify({ State: inspected, ...settings }));
     } else {
       response.flushHeaders();
@@ -139,6 +140,26 @@ test("services follow the containers of the engine, also after both have restart
     expect(ids()).toStrictEqual(["n1:web.c:80"]);
   }
   agent.close();
+});
+
+describe("a container in the network of another one", () => {
+  const inNetwork = (id: string, NetworkMode: string, IPAddress = ""): Listed => ({
+    Id: id,
+    inspected: { Status: "running" },
+    settings: { HostConfig: { NetworkMode }, NetworkSettings: { Networks: { a: { IPAddress } } } },
+  });
+
+  test.each<[string, Listed[], string[]]>([
+    ["an address", [inNetwork("b", "bridge", "172.17.0.9")], ["n1:a:80 172.17.0.9:80"]],
+    ["the host's network", [inNetwork("b", "host")], ["n1:a:80 :80"]],
+    ["a third one's", [inNetwork("b", "container:c"), inNetwork("c", "host")], ["n1:a:80 :80"]],
+    ["been removed", [{ Id: "b", inspected: "not found" }], []],
+    ["the first one's", [inNetwork("b", "container:a")], []],
+  ])("that has %s", async (_title, others, endpoints) => {
+    const Labels = { SERVICE_NAME: "web", SERVICE_PORT: "80" };
+    using watched = await startWatched([{ ...inNetwork("a", "container:b"), Labels }, ...others]);
+    expect(watched.endpoints()).toStrictEqual(endpoints);
+  });
 });
 
 test("a container's own health check decides its service's health", async () => {
@@ -297,7 +318,7 @@ describe("a container that receives a signal", () => {
   const B = "n1:web.b:80";
   const configured = (Config: NonNullable<Inspection["Config"]>): Listed => ({
     ...web("a", STARTED),
-    settings: { Config },
+    settings: { ...web("a").settings, Config },
   });
 
   test.each<[string | number, string]>([
@@ -393,11 +414,9 @@ describe("a container in a crash loop", () => {
     "container:n1:web.a:80 critical The container exited with code 3 and is restarting";
   const CRASHED = { Status: "restarting", ExitCode: 3, Health: { Status: "healthy" } };
   const FIXED_PORT = { HostConfig: { PortBindings: { "80/tcp": [{ HostPort: "8080" }] } } };
-  /** The engine lists no ports for a container that waits for its restart. */
+  /** The engine reports no published ports for a container that waits for its restart. */
   const crashed = (settings: NonNullable<Listed["settings"]>, labels = {}): Listed => ({
     ...web("a", CRASHED),
-    State: "restarting",
-    Ports: [],
     Labels: { SERVICE_NAME: "web", ...labels },
     settings,
   });
@@ -429,9 +448,6 @@ describe("a container in a crash loop", () => {
 
   test("loses the critical check when it runs, and its service when it has exited for good", async () => {
     using watched = await startWatched([crashed(FIXED_PORT)]);
-    // The list is older than the inspection.
-    await watched.engine.replace([{ ...crashed(FIXED_PORT), inspected: RESTARTED }]);
-    expect(watched.checks()).toStrictEqual([CRITICAL]);
     await watched.engine.replace([web("a", RESTARTED)]);
     expect([watched.ids(), watched.checks()]).toStrictEqual([["n1:web.a:80"], []]);
     await watched.engine.replace([{ ...crashed(FIXED_PORT), inspected: { Status: "exited" } }]);
@@ -481,8 +497,9 @@ test.each([
 
 test("a port that is published only on loopback is registered, with one warning", async () => {
   const warn = vi.fn<typeof noLogger.warn>();
-  const Ports = [{ IP: "127.0.0.1", PrivatePort: 80, PublicPort: 9090 }];
-  using watched = await startWatched([{ ...web("a"), Ports }, web("b")], {
+  const Ports = { "80/tcp": [{ HostIp: "127.0.0.1", HostPort: "9090" }] };
+  const settings = { NetworkSettings: { Ports } };
+  using watched = await startWatched([{ ...web("a"), settings }, web("b")], {
     logger: { ...noLogger, warn },
   });
   await watched.clock.run(100_000);

@@ -33,6 +33,7 @@ import {
   healthCheckIdOf,
   healthOf,
   isContainerService,
+  namesService,
   servicesOfContainer,
   withContainerHealth,
   type Container,
@@ -194,23 +195,19 @@ class ContainerWatch {
     const listedMs = platform.clock.now();
     const containers = await this.#read<Container[]>("/containers/json", LIST_TIMEOUT_MS, signal);
     this.#stopSignals.retain(new Set(containers.map(({ Id }) => Id)), listedMs);
-    const host = { nodeName, checkAddress, containers };
     const comparison: Comparison = {
-      host,
+      host: { nodeName, checkAddress },
       wanted: new Set(),
       warnings: new Set(),
       isSettled: true,
     };
-    const labeled = containers.filter((container) => {
-      const found = servicesOfContainer(container, host);
-      return found.services.length > 0 || found.problems.length > 0;
-    });
+    const labeled = containers.filter(namesService);
 
     for (let start = 0; start < labeled.length; start += INSPECT_BATCH_SIZE) {
       const batch = labeled.slice(start, start + INSPECT_BATCH_SIZE);
       const inspections = await Promise.all(
         batch.map((container) =>
-          this.#inspect(container, signal).catch((error: unknown) => {
+          this.#inspect(container.Id, signal).catch((error: unknown) => {
             this.#warn(comparison, container, CANNOT_REGISTER, { problem: messageOf(error) });
             return undefined;
           }),
@@ -239,9 +236,7 @@ class ContainerWatch {
     container: Container,
     inspection: Inspection | undefined,
   ): Promise<void> {
-    const status = inspection?.State.Status;
-    // A container that has restarted since the list was made has ports that the list lacks.
-    if (inspection === undefined || (status === "running" && container.State === "restarting")) {
+    if (inspection === undefined) {
       // The container's state is unknown. Its services stay registered, and their checks decide.
       for (const [id, { service }] of this.#options.state.services) {
         if (belongsTo(service.Meta, container)) comparison.wanted.add(id);
@@ -249,14 +244,14 @@ class ContainerWatch {
       comparison.isSettled = false;
       return;
     }
+    const status = inspection.State.Status;
     if (status !== "running" && status !== "restarting") return;
     if (status === "running" && this.#stopSignals.isStopping(container.Id, inspection)) {
       comparison.isSettled = false;
       return;
     }
 
-    const restarting = status === "restarting" ? inspection : undefined;
-    const found = servicesOfContainer(container, comparison.host, restarting);
+    const found = servicesOfContainer(container, inspection, comparison.host);
     const report = (problem: unknown): void =>
       this.#warn(comparison, container, CANNOT_REGISTER, { problem: messageOf(problem) });
     found.problems.forEach(report);
@@ -269,9 +264,26 @@ class ContainerWatch {
     }
   }
 
-  async #inspect({ Id }: Container, signal: AbortSignal): Promise<Inspection> {
+  /**
+   * Inspects a container, and the container whose network it uses.
+   *
+   * @param users the containers through which this one was reached, which end a cycle
+   */
+  async #inspect(
+    id: string,
+    signal: AbortSignal,
+    users: readonly string[] = [],
+  ): Promise<Inspection> {
     try {
-      return await this.#read<Inspection>(`/containers/${Id}/json`, INSPECT_TIMEOUT_MS, signal);
+      const own = await this.#read<Inspection>(
+        `/containers/${id}/json`,
+        INSPECT_TIMEOUT_MS,
+        signal,
+      );
+      const ownerId = /^container:([\w.-]+)$/.exec(own.HostConfig?.NetworkMode ?? "")?.[1];
+      if (ownerId === undefined || users.includes(ownerId)) return own;
+      const owner = await this.#inspect(ownerId, signal, [...users, id]);
+      return { ...own, networkOwner: owner.networkOwner ?? owner };
     } catch (error) {
       if (error instanceof NotFoundError) return { State: { Status: "removed" } };
       throw error;

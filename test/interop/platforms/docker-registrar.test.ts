@@ -12,6 +12,8 @@ import {
   Container,
   dockerTags,
   ENGINES,
+  IMAGE,
+  PODMAN,
   SOCKET_GROUP,
   startDocker,
   waitForOutput,
@@ -35,7 +37,7 @@ const labelsOf = (name: string): string =>
 const instancesOf = (service: string): string =>
   `curl -fsS 'localhost:8500/v1/health/service/${service}' | jq -r '.[].Service | "\\(.Address):\\(.Port)"'`;
 
-for (const engine of ENGINES) {
+for (const engine of [...ENGINES, PODMAN] as const) {
   describe.concurrent(engine, { tags: dockerTags(engine) }, () => {
     // The events of one test would cause comparisons in another one.
     const inTurn = { concurrent: false };
@@ -98,6 +100,8 @@ for (const engine of ENGINES) {
           [() => web.exec("rm /tmp/ready"), ""],
         ] as const) {
           await change();
+          // Podman leaves the schedule of health checks to systemd, which the box lacks.
+          if (engine === PODMAN) await box.run(`podman healthcheck run ${web.id}`);
           await waitForOutput(box, instancesOf("web?passing"), passing, BEFORE_NEXT_COMPARISON_MS);
         }
       });
@@ -109,11 +113,31 @@ for (const engine of ENGINES) {
         await using _none = await start("none", "none");
         await using _shared = await start("shared", "container:owner");
         await using _host = await start("host", "host");
-        await waitForOutput(box, instancesOf("host"), ":80");
+        await waitForOutput(box, instancesOf("host"), ":80", BEFORE_NEXT_COMPARISON_MS);
         await waitForOutput(box, instancesOf("shared"), /./);
         expect(await box.output(instancesOf("shared"))).toBe(`${await owner.address()}:80`);
         expect(await box.output(instancesOf("none"))).toBe("");
       });
+
+      test("each port of a published range is a service", async () => {
+        await using _range = await Container.start(
+          box,
+          `-p 9000-9001:80-81 ${labelsOf("range")}`,
+          HTTPD,
+        );
+        await waitForOutput(box, instancesOf("range-81"), ":9001", BEFORE_NEXT_COMPARISON_MS);
+        expect(await box.output(instancesOf("range-80"))).toBe(":9000");
+      });
+
+      if (engine === PODMAN) {
+        test("a container in a pod has only its own port", async ({ onTestFinished }) => {
+          onTestFinished(async () => void (await box.run("podman pod rm --force shop")));
+          await box.output(`podman pod create --name shop -p 9070:70 -p 9080:80 \\
+            --infra-image ${IMAGE} --infra-command 'sleep 600'`);
+          await Container.start(box, `--pod shop ${labelsOf("member")}`, HTTPD);
+          await waitForOutput(box, instancesOf("member"), ":9080", BEFORE_NEXT_COMPARISON_MS);
+        });
+      }
 
       test("a container gets its service back after SERVICE_CHECK_DEREGISTER_AFTER", async () => {
         const check = ["HTTP=/ready", "INTERVAL=2s", "DEREGISTER_AFTER=1m"]

@@ -1,5 +1,6 @@
-/** A real Docker engine in a box, with the image of this checkout. */
+/** A real Docker or Podman engine in a box, with the image of this checkout. */
 import { realpathSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { VERSION } from "../../../src/model/version.ts";
 import { eventually } from "../harness/programs.ts";
 import { findProgram } from "../harness/requirements.ts";
@@ -8,7 +9,9 @@ import { Box } from "./box.ts";
 
 /** The trees with the engines of Debian 12 (20.10) and Debian 13 (26). Their events differ. */
 export const ENGINES = ["docker-20", "docker-26"] as const;
-type Engine = (typeof ENGINES)[number];
+/** The tree with the Podman of Debian 12. */
+export const PODMAN = "podman-4";
+type Engine = (typeof ENGINES)[number] | typeof PODMAN;
 
 export const IMAGE = `rollcall:${VERSION}`;
 
@@ -16,12 +19,21 @@ export const IMAGE = `rollcall:${VERSION}`;
 export const SOCKET_GROUP = 999;
 
 const PLUGINS = "/usr/local/lib/docker/cli-plugins";
+const PODMAN_SCRIPT = fileURLToPath(new URL("podman.sh", import.meta.url));
 
 /** Returns the tags of a test that starts this engine. */
 export const dockerTags = (engine: Engine): string[] => [
   ..."nightly root-namespaces cgroups apt-get iptables curl jq container-runtime".split(" "),
   engine,
 ];
+
+function daemonOf(engine: Engine): string[] {
+  if (engine === PODMAN) return ["bash", PODMAN_SCRIPT, String(SOCKET_GROUP)];
+  // Version 20.10 lowers its own score for the OOM killer by default, which needs a privilege of
+  // the machine.
+  const flags = engine === "docker-20" ? ["--oom-score-adjust=0"] : [];
+  return ["dockerd", "--storage-driver=overlay2", `--group=${SOCKET_GROUP}`, ...flags];
+}
 
 /**
  * Returns a box in which the command `docker` works, and `docker compose` for a test with the tag
@@ -38,11 +50,11 @@ export async function startDocker(engine: Engine): Promise<Box> {
     if (compose !== undefined) {
       await box.output(`ln -sf ${realpathSync(compose)} ${PLUGINS}/docker-compose`);
     }
-    // Version 20.10 lowers its own score for the OOM killer by default, which needs a privilege of
-    // the machine.
-    const flags = engine === "docker-20" ? ["--oom-score-adjust=0"] : [];
-    box.startProgram(["dockerd", "--storage-driver=overlay2", `--group=${SOCKET_GROUP}`, ...flags]);
-    await waitForOutput(box, "docker version");
+    box.startProgram(daemonOf(engine));
+    await waitForOutput(
+      box,
+      `test $(stat -c %g /run/docker.sock) = ${SOCKET_GROUP}; docker version`,
+    );
     await box.output(`docker load --input ${archive}`);
     return box;
   } catch (error) {

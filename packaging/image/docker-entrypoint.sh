@@ -43,7 +43,7 @@ case ${1:-} in
     ;;
 esac
 
-# These commands save their state under HOME by default, which is root's here, and is not on a volume.
+# These commands save their state under HOME by default, which is not on a volume.
 case ${2:-} in
   run | forward) [ -n "${XDG_STATE_HOME:-}" ] || export STATE_DIRECTORY="${STATE_DIRECTORY:-$data/state}" ;;
 esac
@@ -56,6 +56,8 @@ for directory in "$data" "$config"; do
   # A read-only mount keeps its owner. The agent reports a directory that it cannot use.
   { [ "$(stat -c %u "$directory")" = "$uid" ] || chown "$uid:$gid" "$directory" || true; } 2>/dev/null
 done
+# The engine has set HOME for root, and the agent cannot read that directory. Another value is the caller's choice.
+if [ "${HOME:-/root}" = /root ]; then export HOME="$(su-exec "$uid:$gid" sh -c 'echo "$HOME"')"; fi
 capabilities=${CONSUL_ALLOW_PRIVILEGED_PORTS+--inh-caps=+net_bind_service --ambient-caps=+net_bind_service}
 # The agent keeps the groups of `docker run --group-add`, such as that of the engine's socket, but not the group of root.
 groups=$gid

@@ -6,6 +6,7 @@ import { writeFileSync, writeSync } from "node:fs";
 import { getAsset, isSea } from "node:sea";
 import { fileURLToPath } from "node:url";
 import { runCli, type CliHost } from "./cli/index.ts";
+import { collectBytes } from "./platform/index.ts";
 import {
   adaptV8ToAgent,
   exitIfDiskHangs,
@@ -66,11 +67,7 @@ const host: CliHost = {
     // A serial line, or the terminal of a container, can report the size 0.
     return { columns: process[output].columns || 80, rows: process[output].rows || 24 };
   },
-  readStdin: async () => {
-    const chunks: Buffer[] = [];
-    for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
-    return Buffer.concat(chunks);
-  },
+  readStdin: (maxBytes) => collectBytes(process.stdin, maxBytes),
   streamStdin: () => process.stdin,
   readLine: async () => {
     const { createInterface } = process.getBuiltinModule("node:readline");

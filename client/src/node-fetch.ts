@@ -2,6 +2,7 @@
  * Own certificates, Unix sockets and the files of Consul's variables, which `fetch` does not
  * support. Only in Node.
  */
+import { readFile, type FileSystem } from "./read-file.ts";
 import { nodeModule, type Runtime } from "./runtime.ts";
 
 /** The settings of an HTTPS connection to the agent. Certificates and keys are PEM texts. */
@@ -22,7 +23,7 @@ export interface TlsOptions {
 export function readTlsEnvironment(runtime: Runtime): TlsOptions | undefined {
   const fs = nodeModule("node:fs") as FileSystem | undefined;
   if (fs === undefined) return undefined;
-  const read = (path: string): string => fs.readFileSync(path, "utf8");
+  const read = (path: string): string => readFile(fs, path);
   const readAll = (directory: string): string[] =>
     fs.readdirSync(directory).map((name) => read(`${directory}/${name}`));
   const [caFile, caPath, cert, key, serverName] = [
@@ -97,10 +98,6 @@ function createFetch(module: "node:http" | "node:https", options: object): Runti
 }
 
 /** The parts of Node's modules that are used here. */
-interface FileSystem {
-  readFileSync(path: string, encoding: "utf8"): string;
-  readdirSync(path: string): string[];
-}
 interface IncomingMessage {
   readonly statusCode?: number;
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;

@@ -1,4 +1,5 @@
 /** The client's ACL token, which follows CONSUL_HTTP_TOKEN_FILE through a token rotation. */
+import { readFile, type FileSystem } from "./read-file.ts";
 import { nodeModule, type Runtime } from "./runtime.ts";
 
 /**
@@ -22,7 +23,7 @@ export function createTokenSource(runtime: Runtime, given: string | undefined): 
   let secret = given ?? runtime.env("CONSUL_HTTP_TOKEN") ?? "";
   if (given !== undefined || !path || fs === undefined) return () => secret;
 
-  secret = fs.readFileSync(path, "utf8").trim() || secret;
+  secret = readSecret(fs, path) || secret;
   // A second read of a pipe would block the process.
   if (!fs.statSync(path).isFile()) return () => secret;
 
@@ -33,9 +34,7 @@ export function createTokenSource(runtime: Runtime, given: string | undefined): 
     readAtMs = runtime.nowMs();
 
     try {
-      const text = fs.readFileSync(path, "utf8").trim();
-      if (/[^ -~]/.test(text)) throw new Error(`${path} must contain only the secret`);
-      secret = text || secret;
+      secret = readSecret(fs, path) || secret;
       hasWarned = false;
     } catch (error) {
       if (!hasWarned) runtime.warn?.(`keeping the previous token: ${(error as Error).message}`);
@@ -45,8 +44,8 @@ export function createTokenSource(runtime: Runtime, given: string | undefined): 
   };
 }
 
-/** The part of `node:fs` that is used here. */
-interface FileSystem {
-  readFileSync(path: string, encoding: "utf8"): string;
-  statSync(path: string): { isFile(): boolean };
+function readSecret(fs: FileSystem, path: string): string {
+  const text = readFile(fs, path).trim();
+  if (!/[^ -~\xa0-\xff]/.test(text)) return text;
+  throw new Error(`${path} must contain only the secret, saved as UTF-8`);
 }

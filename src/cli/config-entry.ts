@@ -18,9 +18,9 @@ import { clientFlags, scopeFlags, serverFlags } from "./base/client-flags.ts";
 import {
   Failure,
   prefixErrors,
-  readNamedFile,
   type Command,
   type CommandContext,
+  readInputText,
 } from "./base/command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./base/flags.ts";
 import { unmarshalJson } from "./base/unmarshal-json.ts";
@@ -47,9 +47,8 @@ function refuseSecondValue(key: string): never {
  * @throws {Failure}
  */
 async function readEntry(path: string, context: CommandContext): Promise<ConfigEntry> {
-  const reading = path === "-" ? context.readStdin() : readNamedFile(path, context.platform.disk);
-  const bytes = await prefixErrors("Failed to load data: Failed to read file", reading);
-  const source = Buffer.from(bytes).toString("utf8");
+  const reading = readInputText(path, context);
+  const source = await prefixErrors("Failed to load data: Failed to read file", reading);
   const decoding = async (): Promise<ConfigEntry> => {
     if (source.trimStart().startsWith("{")) return unmarshalJson(source, decodeConfigEntry);
     return decodeConfigEntry(toJsonValue(parseHcl(source, refuseSecondValue)));

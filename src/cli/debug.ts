@@ -5,17 +5,12 @@
 import { requestOf } from "../api/index.ts";
 import { messageOf } from "../errors/index.ts";
 import { formatDuration, MILLISECOND } from "../encoding/go/index.ts";
+import { archiveMaxBytes, readUserBytes } from "../limits/index.ts";
 import { listLogFiles, makeParentDirectory, pause, secondsTimestamp } from "../platform/index.ts";
 import { packFiles } from "../server/snapshot/index.ts";
 import { createApiClient, type ApiClient } from "./api/api-client.ts";
 import { clientFlags } from "./base/client-flags.ts";
-import {
-  abortOnSignal,
-  Failure,
-  readNamedFile,
-  type Command,
-  type CommandContext,
-} from "./base/command.ts";
+import { abortOnSignal, Failure, type Command, type CommandContext } from "./base/command.ts";
 import { flag, type CommandFlags } from "./base/flags.ts";
 
 const TARGETS = ["metrics", "logs", "pprof", "host", "agent", "members"] as const;
@@ -219,7 +214,10 @@ async function collectLogFiles(
   const logs = await listLogFiles(LogFilePath, platform);
   for (const { name, path, rotatedAtNs = sinceNs } of logs) {
     if (rotatedAtNs < sinceNs) continue;
-    await record(`logs/${name}`, readNamedFile(path, platform.disk));
+    await record(
+      `logs/${name}`,
+      readUserBytes(platform.disk, path, archiveMaxBytes(platform.host)),
+    );
   }
 }
 

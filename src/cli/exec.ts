@@ -27,6 +27,7 @@ import {
   prefixErrors,
   type Command,
   type CommandContext,
+  readStdinBytes,
 } from "./base/command.ts";
 import { failWithUsage } from "./base/command-usage.ts";
 import { eventFilterFlags, fireEvent, readEventFilters } from "./event.ts";
@@ -135,15 +136,16 @@ function ignoreFailure(error: unknown): void {
  * @returns undefined if there is no command
  */
 async function readJob(
-  { args, flags, readStdin }: CommandContext,
+  context: CommandContext,
   waitMs: number,
 ): Promise<RemoteExecJob | undefined> {
+  const { args, flags } = context;
   const usesShell = !flags.has("shell") || flags.bool("shell");
   const job = { Command: "", Args: null, Script: null, Wait: waitMs * MILLISECOND };
   const command = args.join(" ");
   if (command === "-") {
     if (!usesShell) throw new Failure("Cannot configure -shell=false when reading from stdin");
-    const Script = await readStdin();
+    const Script = await readStdinBytes(context);
     return Script.length === 0 ? undefined : { ...job, Script };
   }
   if (command === "") return undefined;

@@ -23,9 +23,9 @@ import { clientFlags, scopeFlags, serverFlags } from "./base/client-flags.ts";
 import {
   Failure,
   prefixErrors,
-  readNamedFile,
   type Command,
   type CommandContext,
+  readInputText,
 } from "./base/command.ts";
 import { flag, type CommandFlag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
@@ -127,8 +127,7 @@ async function newIntentions(context: CommandContext): Promise<readonly Intentio
     }
     if (args.length === 0) throw new Failure("Error: Must specify at least one file");
     const read = async (path: string): Promise<Intention> => {
-      const file = path === "-" ? context.readStdin() : readNamedFile(path, context.platform.disk);
-      const json = Buffer.from(await file).toString("utf8");
+      const json = await readInputText(path, context);
       const intention = toLocalIntention(unmarshalJson(json, decodeIntention));
       if ((intention.Permissions ?? []).length === 0 && intention.JWT === null) return intention;
       throw refused(

@@ -48,7 +48,10 @@ describe.each(transcripts)("$name", ({ runs }) => {
     const isCalledAsConsul = args[0] === "acl" && args[2] === "delete" && exchanges.length > 0;
     const actual = await runScripted({ ...input, isCalledAsConsul });
     // Under its own name, the program gives advice for typos and for failed connections.
-    const hasAdvice = /-help" for a list of|^No agent is listening/m.test(actual.stderr);
+    const hasAdvice =
+      /-help" for a list of|^No agent is listening|^To import a file|^The data must be a list/m.test(
+        actual.stderr,
+      );
     const { stderr } = hasAdvice ? await runScripted({ ...input, isCalledAsConsul: true }) : actual;
     expect({
       requests: actual.requests.map(({ request, body }) => ({

@@ -125,7 +125,23 @@ export class AddressSettings {
       .flatMap((text) =>
         isTemplate(text) || key === "recursors" ? this.#words(key, text) : [text],
       )
-      .filter((entry) => entry !== "");
+      .flatMap((entry) => this.#separate(key, entry));
+  }
+
+  /**
+   * Splits an entry such as `10.0.0.1,10.0.0.2`, which can never be an address. Refusing it would
+   * stop an agent that has joined in another way.
+   */
+  #separate(key: ListKey, entry: string): string[] {
+    if (entry.includes("=")) return [entry];
+    const addresses = entry.split(/[\s,]+/).filter((address) => address !== "");
+    if (addresses.length > 1) {
+      const list = `[${addresses.map((address) => goQuote(address)).join(", ")}]`;
+      this.#findings.warnings.push(
+        `${key}: each address needs its own string. Reading ${goQuote(entry)} as ${list}`,
+      );
+    }
+    return addresses;
   }
 
   #words(key: string, template: string): string[] {

@@ -2,6 +2,7 @@
 import { extname, join } from "node:path";
 import { invalidConfig, RollcallError, messageOf } from "../errors/index.ts";
 import { parseHcl, parseJson } from "../encoding/hcl/index.ts";
+import { readUserText } from "../limits/index.ts";
 import type { Disk, DiskEntry } from "../platform/index.ts";
 import { decode, unknownKeysError } from "./decode.ts";
 import { CONFIG_SHAPE } from "./keys/table.ts";
@@ -102,15 +103,12 @@ const formatOf = (path: string): Format | undefined => {
 };
 
 async function readText(path: string, disk: Disk): Promise<string> {
-  let bytes: Uint8Array | undefined;
   try {
-    bytes = await disk.read(path);
+    return await readUserText(disk, path);
   } catch (error) {
-    throw openFailed(path, messageOf(error));
+    const isDiskFailure = error instanceof RollcallError && error.code === "disk/failed";
+    throw isDiskFailure ? openFailed(path, messageOf(error)) : error;
   }
-  if (bytes === undefined) throw openFailed(path, `open ${path}: no such file or directory`);
-  // Skips a byte order mark, which some editors write.
-  return new TextDecoder().decode(bytes);
 }
 
 const openFailed = (path: string, reason: string): RollcallError =>

@@ -4,7 +4,7 @@
  */
 import { isPlainMap } from "../encoding/hcl/index.ts";
 import { formatErrorList, messageOf } from "../errors/index.ts";
-import { goQuote } from "../encoding/go/index.ts";
+import { decodeBase64, goQuote } from "../encoding/go/index.ts";
 import {
   ECDH_CURVES,
   isLaterRecordType,
@@ -383,16 +383,13 @@ function validateAutoConfig(
     : undefined;
 }
 
-/**
- * Returns Go's error text. The offset is that of the first invalid character, or of an incomplete
- * last group.
- */
 function validateBase64(text: string): string | undefined {
-  const body = text.replace(/={1,2}$/, "");
-  const invalidAt = body.search(/[^A-Za-z0-9+/]/);
-  const at = invalidAt >= 0 ? invalidAt : Math.floor(text.length / 4) * 4;
-  const wrong = invalidAt >= 0 || text.length % 4 !== 0;
-  return wrong ? `illegal base64 data at input byte ${at}` : undefined;
+  try {
+    decodeBase64(text);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /** Finds an address and port that two listeners, or a listener and an advertised address, share. */

@@ -24,8 +24,10 @@ export { BUDGET_SHARE, MemoryBudget } from "./memory-budget.ts";
 export type { Account } from "./memory-budget.ts";
 export { FairBucket, type Caller } from "./fair-bucket.ts";
 export {
+  archiveMaxBytes,
   decodeUserText,
   inputTooLarge,
+  PEM_TEXT,
   readOptionalBytes,
   readOptionalText,
   readUserBytes,

@@ -315,7 +315,19 @@ export const TOOL_LIMITS = {
     value: 32 * MIB,
     unit: "bytes",
     reason:
-      "The size of a file or standard input that a command reads, and of an agent's configuration, certificate and token files.",
+      "The size of an agent's configuration, certificate and token files, and of a command's input unless it has its own limit below.",
+  },
+  import_size: {
+    value: 500 * MIB,
+    unit: "bytes",
+    reason:
+      "The size of the input to `rollcall kv import`. It's also limited to a quarter of the memory that the command can use. Export and import a larger tree one prefix at a time.",
+  },
+  archive_size: {
+    value: 50,
+    unit: "%",
+    reason:
+      "The share of a command's memory that one large file can take: the snapshot for `rollcall migrate check`, a log file for `rollcall debug`, or an executable for `rollcall secure push`.",
   },
   notify_problems: {
     value: 20,

@@ -4,12 +4,12 @@
  */
 import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { invalidConfig, RollcallError } from "../errors/index.ts";
-import { isTooLarge, type Disk } from "../platform/index.ts";
+import { isTooLarge, type Disk, type Host } from "../platform/index.ts";
 import { TOOL_LIMITS } from "./limits.ts";
 
 const MIB = 1024 * 1024;
 
-export interface TextOptions {
+interface TextOptions {
   /** The default is the limit `file_size`. */
   readonly maxBytes?: number;
   /**
@@ -18,6 +18,13 @@ export interface TextOptions {
    */
   readonly toleratesInvalidBytes?: boolean;
 }
+
+/** The options for certificates and keys. Bundles often have Latin-1 text between their blocks. */
+export const PEM_TEXT: TextOptions = { toleratesInvalidBytes: true };
+
+/** Returns the limit `archive_size`. */
+export const archiveMaxBytes = ({ memoryLimitBytes }: Host): number =>
+  Math.floor((memoryLimitBytes * TOOL_LIMITS.archive_size.value) / 100);
 
 /**
  * Reads a file, a pipe or a device byte for byte.

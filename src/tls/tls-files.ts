@@ -6,6 +6,7 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import type { TlsConfig, TlsSettings } from "../config/index.ts";
 import { invalidConfig, messageOf, type RollcallError } from "../errors/index.ts";
+import { PEM_TEXT, readOptionalText } from "../limits/index.ts";
 import {
   authorityBlocks,
   certificateBlocks,
@@ -205,10 +206,8 @@ async function readDirectory(disk: Disk, path: string): Promise<string | undefin
   return texts.join("\n");
 }
 
-async function readText(disk: Disk, path: string): Promise<string | undefined> {
-  const bytes = await disk.read(path);
-  return bytes === undefined ? undefined : new TextDecoder().decode(bytes);
-}
+const readText = (disk: Disk, path: string): Promise<string | undefined> =>
+  readOptionalText(disk, path, PEM_TEXT);
 
 /** Parses PEM blocks. It skips damaged ones, as Go does in a CA file. */
 export function parseCertificates(blocks: readonly string[]): readonly X509Certificate[] {

@@ -8,6 +8,7 @@
  */
 import type { LoadedConfig, ReceivedSettings, RuntimeConfig } from "../../config/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
+import { readOptionalText } from "../../limits/index.ts";
 import {
   toCertificateMessage,
   toRootsMessage,
@@ -119,8 +120,7 @@ async function readIntroToken(
 ): Promise<string | undefined> {
   if (introToken !== "") return introToken;
   try {
-    const bytes = await platform.disk.read(path);
-    const token = new TextDecoder().decode(bytes).trim();
+    const token = (await readOptionalText(platform.disk, path))?.trim() ?? "";
     if (token !== "") return token;
     logger.error("intro_token_file did not contain any token", { path });
   } catch (error) {

@@ -1,7 +1,7 @@
 /** `rollcall acl bootstrap`: creates the first token. */
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
-import { Failure, prefixErrors, readNamedFile, type Command } from "../base/command.ts";
+import { Failure, prefixErrors, type Command, readInputText } from "../base/command.ts";
 import { formatFlag, openAclApi, printRecord } from "./record-output.ts";
 import { tokenKind } from "./token-kind.ts";
 
@@ -23,7 +23,7 @@ Usage: rollcall acl bootstrap [options] [FILE]
       $ uuidgen | rollcall acl bootstrap -`,
   flags: [...clientFlags, ...serverFlags, formatFlag],
   async run(context) {
-    const { args, platform, readStdin } = context;
+    const { args } = context;
     if (args.length > 1) throw new Failure("This command takes up to one argument");
     using api = await openAclApi(context);
     const [file] = args;
@@ -32,11 +32,9 @@ Usage: rollcall acl bootstrap [options] [FILE]
         ? undefined
         : await prefixErrors(
             "Error reading provided token: Failed to read file",
-            file === "-" ? readStdin() : readNamedFile(file, platform.disk),
+            readInputText(file, context),
           );
-    const BootstrapSecret = Buffer.from(secret ?? [])
-      .toString("utf8")
-      .trim();
+    const BootstrapSecret = secret?.trim();
     const request =
       secret === undefined ? {} : { body: `${JSON.stringify({ BootstrapSecret })}\n` };
     const creating = api.call("PUT /v1/acl/bootstrap", request);

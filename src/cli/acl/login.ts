@@ -1,17 +1,12 @@
 /**
  * `rollcall login` and `rollcall logout`: exchange an identity for a token, and delete that token.
  */
+import { readUserText } from "../../limits/index.ts";
 import { jsonEncoder, map, omitEmpty, struct, text, type AclToken } from "../../model/index.ts";
 import { makeParentDirectory, type Disk } from "../../platform/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
-import {
-  Failure,
-  prefixErrors,
-  readNamedFile,
-  type Command,
-  type CommandContext,
-} from "../base/command.ts";
+import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { DEFAULT_CALLBACK_ADDRESS, loginWithBrowser } from "./browser-login.ts";
 
@@ -92,8 +87,7 @@ Usage: rollcall login [options]
 async function readBearerToken({ flags, platform }: CommandContext): Promise<string> {
   const file = flags.text("bearer-token-file");
   if (file === "") throw new Failure("Missing required '-bearer-token-file' flag");
-  const bytes = await readNamedFile(file, platform.disk);
-  const token = Buffer.from(bytes).toString("utf8").trim();
+  const token = (await readUserText(platform.disk, file)).trim();
   if (token === "") throw new Failure(`No bearer token found in ${file}`);
   return token;
 }

@@ -1,7 +1,15 @@
 /** `rollcall acl set-agent-token`: changes the tokens that an agent uses itself. */
+import { requireSecret } from "../api/token-file.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
-import { Failure, prefixErrors, readText, type Command } from "../base/command.ts";
+import {
+  Failure,
+  prefixErrors,
+  readText,
+  STDIN_NAME,
+  type CliHost,
+  type Command,
+} from "../base/command.ts";
 
 /** Types of tokens, with their names in the HTTP API. */
 const TOKEN_TYPES: ReadonlyMap<string, string> = new Map([
@@ -48,10 +56,17 @@ Usage: rollcall acl set-agent-token [options] TYPE TOKEN
     const slot = TOKEN_TYPES.get(type);
     if (slot === undefined) throw new Failure("Unknown token type");
     using api = await createApiClient(context);
-    const body = `${JSON.stringify({ Token: (await readText(token, context)).trim() })}\n`;
+    const body = `${JSON.stringify({ Token: await readToken(token, context) })}\n`;
     const setting = api.call("PUT /v1/agent/token/:slot", { path: slot, body });
     await prefixErrors(`Failed to set ACL token "${type}"`, setting);
     context.stdout(`ACL token "${type}" set successfully\n`);
     return 0;
   },
 };
+
+/** Checks the content of a file, because the agent accepts any text as a token. */
+async function readToken(argument: string, host: CliHost): Promise<string> {
+  const text = (await readText(argument, host)).trim();
+  if (argument === "-") return requireSecret(text, STDIN_NAME);
+  return argument.startsWith("@") ? requireSecret(text, argument.slice(1)) : text;
+}

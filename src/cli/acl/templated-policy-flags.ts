@@ -5,9 +5,10 @@
 import { refused } from "../../errors/index.ts";
 import { parseHcl, toPlain, type Plain } from "../../encoding/hcl/index.ts";
 import { refuseRepeatedKey } from "../../encoding/json/index.ts";
+import { readUserText } from "../../limits/index.ts";
 import type { AclTemplatedPolicy } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure, prefixErrors, readNamedFile, type CommandContext } from "../base/command.ts";
+import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { flag, type CommandFlag } from "../base/flags.ts";
 
 export const variableFlag: CommandFlag = flag(
@@ -116,7 +117,7 @@ async function readTemplatedPolicyFile(
   path: string,
   disk: Disk,
 ): Promise<readonly AclTemplatedPolicy[]> {
-  const text = Buffer.from(await readNamedFile(path, disk)).toString("utf8");
+  const text = await readUserText(disk, path);
   return entriesOf(toPlain(parseHcl(text, refuseRepeatedKey))).flatMap(([keyword, templates]) => {
     if (keyword !== "TemplatedPolicy") throw refused(`unknown block ${keyword}`);
     return entriesOf(templates).flatMap(([TemplateName, blocks]) =>

@@ -4,9 +4,10 @@
  */
 import { invalidConfig, RollcallError } from "../../errors/index.ts";
 import { parseBool, type Query } from "../../encoding/go/index.ts";
+import { PEM_TEXT, readUserText } from "../../limits/index.ts";
 import type { Disk, IpAddress, SocketPath, TlsContext, TlsOptions } from "../../platform/index.ts";
-import { readNamedFile, type CommandContext } from "../base/command.ts";
-import { isSecret, TokenFile } from "./token-file.ts";
+import type { CommandContext } from "../base/command.ts";
+import { readTokenFile, TokenFile } from "./token-file.ts";
 
 export interface ApiConfig {
   /** The agent's URL as error messages show it, such as `http://127.0.0.1:8500`. */
@@ -130,11 +131,9 @@ async function readCredentials(
       ? setting("token-file", "CONSUL_HTTP_TOKEN_FILE")
       : flags.text("token-file");
   if (tokenFile !== "") {
-    let reading = readNamedFile(tokenFile, disk);
-    if (toleratesTokenFile) reading = reading.catch(() => new Uint8Array());
-    const bytes = await prefixed(`Error loading token file ${tokenFile} : `, reading);
-    const text = Buffer.from(bytes).toString("utf8").trim();
-    if (!toleratesTokenFile || isSecret(text)) token = text || token;
+    let reading = readTokenFile(disk, tokenFile);
+    if (toleratesTokenFile) reading = reading.catch(() => "");
+    token = (await prefixed(`Error loading token file ${tokenFile} : `, reading)) || token;
   }
 
   const headers: Record<string, string> = {};
@@ -165,8 +164,7 @@ async function readTls(context: CommandContext, setting: Setting): Promise<TlsOp
   if ((certFile === "") !== (keyFile === "")) {
     throw invalidConfig("both client cert and client key must be provided");
   }
-  const read = async (path: string): Promise<string> =>
-    Buffer.from(await readNamedFile(path, disk)).toString("utf8");
+  const read = (path: string): Promise<string> => readUserText(disk, path, PEM_TEXT);
   const certificates: TlsContext = {
     ...(caFile === "" && caPath === "" ? {} : { ca: await readAuthorities(caFile, caPath, disk) }),
     ...(certFile === ""
@@ -195,8 +193,7 @@ export async function readAuthorities(file: string, folder: string, disk: Disk):
   }
   const texts: string[] = [];
   for (const path of paths) {
-    const bytes = await prefixed("Error loading CA File: ", readNamedFile(path, disk));
-    const text = Buffer.from(bytes).toString("utf8");
+    const text = await prefixed("Error loading CA File: ", readUserText(disk, path, PEM_TEXT));
     if (!PEM.test(text)) {
       throw invalidConfig(`Error loading CA File: Couldn't parse PEM in: ${path}`);
     }

@@ -1,13 +1,25 @@
 /** Follows the file of `-token-file`, so that a running command survives a token rotation. */
 import { basename, dirname } from "node:path";
-import { messageOf } from "../../errors/index.ts";
-import { SerialQueue } from "../../platform/index.ts";
-import { readNamedFile, type CliHost } from "../base/command.ts";
+import { invalidConfig, messageOf } from "../../errors/index.ts";
+import { readUserText } from "../../limits/index.ts";
+import { SerialQueue, type Disk } from "../../platform/index.ts";
+import type { CliHost } from "../base/command.ts";
 
 const MAX_AGE_MS = 1000;
 
-/** Whether the trimmed content of a file can be sent as a token. */
-export const isSecret = (text: string): boolean => !/[^ -~]/.test(text);
+/**
+ * Returns the trimmed content of a file if it can be sent as a token.
+ *
+ * @throws {RollcallError} without the content, which can contain a secret
+ */
+export function requireSecret(text: string, name: string): string {
+  if (!/[^ -~\xa0-\xff]/.test(text)) return text;
+  throw invalidConfig(`${name} must contain only the secret`);
+}
+
+/** Returns the secret in a file, or "" if the file is blank. */
+export const readTokenFile = async (disk: Disk, path: string): Promise<string> =>
+  requireSecret((await readUserText(disk, path)).trim(), path);
 
 export class TokenFile {
   readonly #host: CliHost;
@@ -56,18 +68,11 @@ export class TokenFile {
       this.#isPipe ??= await this.#detectPipe();
       if (this.#isPipe) return this.#secret;
 
-      const text = await this.#readText();
+      const text = await readTokenFile(this.#host.platform.disk, this.#path);
       if (text === "" && this.#hasHadSecret) throw new Error(`${this.#path} is empty`);
       this.#hasHadSecret = text !== "";
       return text || this.#secret;
     });
-  }
-
-  async #readText(): Promise<string> {
-    const bytes = await readNamedFile(this.#path, this.#host.platform.disk);
-    const text = new TextDecoder().decode(bytes).trim();
-    if (!isSecret(text)) throw new Error(`${this.#path} must contain only the secret`);
-    return text;
   }
 
   async #detectPipe(): Promise<boolean> {
@@ -78,7 +83,7 @@ export class TokenFile {
   async #reload(): Promise<void> {
     const { stderr } = this.#host;
     try {
-      this.#secret = (await this.#readText()) || this.#secret;
+      this.#secret = (await readTokenFile(this.#host.platform.disk, this.#path)) || this.#secret;
       this.#hasWarned = false;
     } catch (error) {
       if (!this.#hasWarned) stderr(`Keeping the previous token: ${messageOf(error)}\n`);

@@ -8,6 +8,7 @@
  * Both are identity files of `age`, with the current key first and all earlier ones after it.
  */
 import { dirname, join } from "node:path";
+import { PEM_TEXT, readOptionalText } from "../../limits/index.ts";
 import {
   agePublicKeyOf,
   createAgeSecretKey,
@@ -109,7 +110,7 @@ async function findBackupKeys(
   { keyFile = "", secureDir = "secure" }: KeyPlaces,
 ): Promise<Readonly<Record<"keys" | "files", readonly string[]>>> {
   const readKeys = async (path: string): Promise<string[]> => {
-    const text = Buffer.from((await platform.disk.read(path)) ?? []).toString();
+    const text = (await readOptionalText(platform.disk, path, PEM_TEXT)) ?? "";
     const valid: string[] = [];
     for (const key of text.match(SECRET_KEY) ?? []) {
       if ((await agePublicKeyOf(platform.clock, key)) !== undefined) valid.push(key);

@@ -4,7 +4,13 @@
  * them.
  */
 import type { Planner } from "@rollcall/client";
-import { decodeUserText, inputTooLarge, readUserText, TOOL_LIMITS } from "../../limits/index.ts";
+import {
+  decodeUserText,
+  inputTooLarge,
+  readUserText,
+  TOOL_LIMITS,
+  readUserBytes,
+} from "../../limits/index.ts";
 import type { CommandFlag, CommandFlags } from "./flags.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type {
@@ -12,7 +18,6 @@ import type {
   ChildEnd,
   ChildRequest,
   Clock,
-  Disk,
   Platform,
   SignalName,
 } from "../../platform/index.ts";
@@ -44,7 +49,11 @@ export interface CliHost {
   readonly terminalSize?: (output: OutputName) => TerminalSize | undefined;
   /** Returns whether both standard input and standard output are a terminal. */
   readonly isInteractive?: () => boolean;
-  readonly readStdin: () => Promise<Uint8Array>;
+  /**
+   * Returns all of standard input, or undefined if it has more than `maxBytes`. Commands call
+   * `readStdinBytes` or `readInputText`.
+   */
+  readonly readStdin: (maxBytes: number) => Promise<Uint8Array | undefined>;
   /** Returns standard input in the parts in which it arrives. */
   readonly streamStdin?: () => AsyncIterable<Uint8Array>;
   /**
@@ -194,18 +203,6 @@ export function checkFlagOrder(args: readonly string[]): void {
 }
 
 /**
- * Reads a file that the user has named.
- *
- * @throws {RollcallError} with Go's message: `open x: no such file or directory`, `read x: is a
- *   directory`
- */
-export async function readNamedFile(path: string, disk: Disk): Promise<Uint8Array> {
-  const bytes = await disk.read(path);
-  if (bytes !== undefined) return bytes;
-  throw new RollcallError("disk/failed", `open ${path}: no such file or directory`);
-}
-
-/**
  * Reads a text file, or standard input for `-`.
  *
  * @throws {RollcallError} if the input is missing, too large or not valid text
@@ -219,7 +216,7 @@ export async function readInputText(
   return decodeUserText(await readStdinBytes(context, maxBytes), STDIN_NAME);
 }
 
-const STDIN_NAME = "standard input";
+export const STDIN_NAME = "standard input";
 
 /**
  * Reads standard input byte for byte.
@@ -230,8 +227,8 @@ export async function readStdinBytes(
   { readStdin }: CliHost,
   maxBytes: number = TOOL_LIMITS.file_size.value,
 ): Promise<Uint8Array> {
-  const bytes = await readStdin();
-  if (bytes.length > maxBytes) throw inputTooLarge(STDIN_NAME, maxBytes);
+  const bytes = await readStdin(maxBytes);
+  if (bytes === undefined) throw inputTooLarge(STDIN_NAME, maxBytes);
   return bytes;
 }
 
@@ -241,24 +238,24 @@ export async function readStdinBytes(
  *
  * @throws {Failure} if the file cannot be read
  */
-export async function readData(
-  argument: string,
-  context: CommandContext,
-  errorPrefix = "Error!",
-): Promise<Uint8Array> {
-  if (argument === "-") return context.readStdin();
+export async function readData(argument: string, context: CliHost): Promise<Uint8Array> {
+  if (argument === "-") return readStdinBytes(context);
   if (!argument.startsWith("@")) return Buffer.from(argument, "utf8");
-  const file = readNamedFile(argument.slice(1), context.platform.disk);
-  return prefixErrors(`${errorPrefix} Failed to read file`, file);
+  const file = readUserBytes(context.platform.disk, argument.slice(1));
+  return prefixErrors("Error! Failed to read file", file);
 }
 
 /** Returns the data that an argument denotes, like `readData`, as text. */
 export async function readText(
   argument: string,
-  context: CommandContext,
-  errorPrefix?: string,
+  context: CliHost,
+  errorPrefix = "Error!",
+  maxBytes: number = TOOL_LIMITS.file_size.value,
 ): Promise<string> {
-  return Buffer.from(await readData(argument, context, errorPrefix)).toString("utf8");
+  if (argument === "-") return readInputText(argument, context, maxBytes);
+  if (!argument.startsWith("@")) return argument;
+  const file = readUserText(context.platform.disk, argument.slice(1), { maxBytes });
+  return prefixErrors(`${errorPrefix} Failed to read file`, file);
 }
 
 export interface Interruption extends Disposable {

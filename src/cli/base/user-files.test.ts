@@ -1,19 +1,10 @@
 /** Gives each command that reads a file the same document in the forms in which people save it. */
 import { describe, expect, test } from "vitest";
+import { SAVED_FORMS, utf16 } from "../../limits/user-files.testkit.ts";
+import { initCluster } from "../secure/testkit.ts";
 import { runScripted } from "../testkit.ts";
 import { PEM_READERS, TEXT_READERS, type FileReader } from "./user-files.testkit.ts";
 
-const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, "utf16le");
-
-const FORMS: Readonly<Record<string, (text: string) => Buffer>> = {
-  "UTF-8 with a byte order mark": (text) => Buffer.from(`\ufeff${text}`),
-  "UTF-16LE": utf16,
-  "UTF-16BE": (text) => utf16(text).swap16(),
-  CRLF: (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
-  "UTF-16LE with CRLF": (text) => utf16(text.replaceAll("\n", "\r\n")),
-  "no final line break": (text) => Buffer.from(text.trimEnd()),
-  "blank lines and trailing spaces": (text) => Buffer.from(`\n${text.replaceAll("\n", " \t\n")}\n\n`),
-};
 const SCRIPTS = ["Zürich", "Москва", "東京", "القاهرة", "𠮷田"];
 
 /** Removes the spaces at line breaks, because some commands send a document as it was typed. */
@@ -40,7 +31,7 @@ describe.each([...TEXT_READERS, ...PEM_READERS])("$line reads $path", (reader) =
     if (reader.line.startsWith("validate")) expect(clean.exitCode).toBe(0);
     else expect(clean.sent).not.toEqual([]);
 
-    for (const [form, save] of Object.entries(FORMS)) {
+    for (const [form, save] of SAVED_FORMS) {
       expect(await run(reader, save(reader.text)), form).toEqual(clean);
     }
   });
@@ -95,3 +86,15 @@ test.each(["kv get -token-file=a key", "acl set-agent-token default @a"])(
     }
   },
 );
+
+test("the files of the secure directory can be saved in each encoding", async () => {
+  const { platform, secure, readAll } = await initCluster("10.0.0.1");
+  const files = Object.entries(await readAll());
+  const clean = await secure("export", "server-1");
+  expect(clean.exitCode).toBe(0);
+
+  for (const [form, save] of SAVED_FORMS.slice(0, 3)) {
+    for (const [path, text] of files) await platform.disk.replace(path, save(text));
+    expect(await secure("export", "server-1"), form).toEqual(clean);
+  }
+});

@@ -32,7 +32,11 @@ const METHOD = "acl auth-method create -name=m";
 const KUBERNETES = `${METHOD} -type=kubernetes -kubernetes-host=h -kubernetes-service-account-jwt=j`;
 const CLIENT = "kv put -client-cert=c.pem -client-key=c.key a";
 const TLS_AGENT = `${AGENT_HCL}tls { defaults { ca_file = "ca.pem" cert_file = "c.pem" key_file = "c.key" } }`;
-const PEM_FILES = { "ca.pem": pem("ca.pem"), "c.pem": pem("client.pem"), "c.key": pem("client.key") };
+const PEM_FILES = {
+  "ca.pem": pem("ca.pem"),
+  "c.pem": pem("client.pem"),
+  "c.key": pem("client.key"),
+};
 
 const reader = (line: string, path: string, text: string): FileReader => ({ line, path, text });
 

@@ -1,8 +1,9 @@
 /** `rollcall connect ca`: the configuration of the certificate authority of the service mesh. */
+import { readUserText } from "../../limits/index.ts";
 import { CaConfiguration, jsonDecoder } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
-import { Failure, prefixErrors, readNamedFile, type Command } from "../base/command.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { flag } from "../base/flags.ts";
 
@@ -13,8 +14,7 @@ const decodeConfiguration = jsonDecoder(CaConfiguration, { unknown: "ignore" });
  *
  * @throws {RollcallError} if it is not JSON
  */
-async function toBody(file: Uint8Array, isForced: boolean): Promise<string> {
-  const json = Buffer.from(file).toString("utf8");
+async function toBody(json: string, isForced: boolean): Promise<string> {
   unmarshalJson(json, decodeConfiguration);
   const forced = { ...(JSON.parse(json) as object), ForceWithoutCrossSigning: true };
   return isForced ? JSON.stringify(forced) : json;
@@ -60,7 +60,7 @@ Usage: rollcall connect ca set-config -config-file=<path> [options]
   async run(context) {
     const path = context.flags.text("config-file");
     if (path === "") throw new Failure("The -config-file flag is required");
-    const file = readNamedFile(path, context.platform.disk);
+    const file = readUserText(context.platform.disk, path);
     const given = await prefixErrors("Error reading config file", file);
     const isForced = context.flags.bool("force-without-cross-signing");
     const body = await prefixErrors("Error parsing config file", toBody(given, isForced));

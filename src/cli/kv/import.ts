@@ -2,17 +2,37 @@
 import { ApiError } from "../../api/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { decodeBase64 } from "../../encoding/go/index.ts";
+import { TOOL_LIMITS } from "../../limits/index.ts";
 import { int, jsonDecoder, list, struct, text, uint64, type Static } from "../../model/index.ts";
 import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
-import { Failure, readData, prefixErrors, type Command } from "../base/command.ts";
+import {
+  Failure,
+  prefixErrors,
+  readText,
+  type Command,
+  type CommandContext,
+} from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
 import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { putKey } from "../api/kv-api.ts";
 import { runKeyOperations, type KeyOperation } from "../api/kv-transaction.ts";
 
-const Entry = struct("Entry", { key: text(), flags: uint64(), value: text(), expires_at: int() });
+const Entry = struct("Entry", {
+  key: text(),
+  flags: uint64(),
+  value: text(),
+  expires_at: int(),
+  // Consul Enterprise exports these.
+  namespace: text(),
+  partition: text(),
+  // The response of `GET /v1/kv/?recurse` can be imported too. These fields describe the source.
+  LockIndex: uint64(),
+  Session: text(),
+  CreateIndex: uint64(),
+  ModifyIndex: uint64(),
+});
 type Entry = Static<typeof Entry>;
 const decodeEntries = jsonDecoder(list(Entry), { unknown: "ignore" });
 
@@ -46,7 +66,8 @@ Usage: rollcall kv import [DATA]
     }
     if (args[0] === undefined) throw new Failure("Error! Missing DATA argument");
     if (args[0] === "") throw new Failure("Error! Empty DATA argument");
-    const entries = parseEntries(Buffer.from(await readData(args[0], context)).toString("utf8"));
+    const entries = await readEntries(args[0], context);
+    for (const entry of entries) requireDefaultScope(entry);
     using api = await createApiClient(context);
     const prefix = flags.text("prefix").replace(/\/+$/, "");
     using progress = new Progress(context, "Importing");
@@ -128,12 +149,35 @@ function decodeValue(key: string, value: string): Uint8Array {
   }
 }
 
-function parseEntries(json: string): readonly Entry[] {
+async function readEntries(argument: string, context: CommandContext): Promise<readonly Entry[]> {
+  // The bytes, the text and the entries are in memory at the same time.
+  const maxBytes = Math.min(
+    TOOL_LIMITS.import_size.value,
+    Math.floor(context.platform.host.memoryLimitBytes / 4),
+  );
+  const json = await readText(argument, context, "Error!", maxBytes);
   try {
     return unmarshalJson(json, decodeEntries) ?? [];
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
+    if (!json.trimStart().startsWith("[")) context.setAdvice?.(adviceFor(argument));
     throw new Failure(`Cannot unmarshal data: ${withTypeNames(messageOf(error))}`);
+  }
+}
+
+/** Returns the advice for data that isn't a list. */
+const adviceFor = (argument: string): string =>
+  /^(?:-$|@|\s*\{)/.test(argument)
+    ? 'The data must be a list in the format of "rollcall kv export", such as [{"key": "a", "value": "BASE64"}].'
+    : `To import a file, put @ before its name: @${argument}`;
+
+/** Refuses an entry that could overwrite the same key of another namespace or partition. */
+function requireDefaultScope(entry: Entry): void {
+  for (const field of ["namespace", "partition"] as const) {
+    if (entry[field] === "" || entry[field] === "default") continue;
+    throw new Failure(
+      `Error! Key ${entry.key} belongs to the "${entry[field]}" ${field}, but Rollcall has only the default one. Remove the field, and use -prefix to keep such keys apart`,
+    );
   }
 }
 

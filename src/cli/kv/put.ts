@@ -9,6 +9,7 @@ import {
   prefixErrors,
   type Command,
   type CommandContext,
+  readText,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { putKey, type WriteOptions } from "../api/kv-api.ts";
@@ -103,10 +104,10 @@ async function readArguments(
   if (args.length > 2) {
     throw new Failure(`Error! Too many arguments (expected 1 or 2, got ${args.length})`);
   }
-  const value = await readData(data, context);
-  if (!flags.bool("base64")) return { key, value };
+  if (!flags.bool("base64")) return { key, value: await readData(data, context) };
+  const text = await readText(data, context);
   try {
-    return { key, value: decodeBase64(Buffer.from(value).toString("latin1")) };
+    return { key, value: decodeBase64(text.trim()) };
   } catch (error) {
     if (!(error instanceof RollcallError)) throw error;
     // Nothing is written, not even the part that could be decoded.

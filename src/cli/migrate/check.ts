@@ -2,15 +2,10 @@
 import { findCertificateFaults, requireStartable } from "../../agent/index.ts";
 import { loadConfig, type RuntimeConfig } from "../../config/index.ts";
 import { RollcallError } from "../../errors/index.ts";
+import { archiveMaxBytes, readUserBytes } from "../../limits/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags } from "../base/client-flags.ts";
-import {
-  Failure,
-  prefixErrors,
-  readNamedFile,
-  type Command,
-  type CommandContext,
-} from "../base/command.ts";
+import { Failure, prefixErrors, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import type { Facts } from "./facts.ts";
 import { isAcceptable } from "./findings.ts";
@@ -73,7 +68,8 @@ async function readFile({
   flags,
   platform,
 }: CommandContext): Promise<Pick<Facts, "snapshot" | "cluster">> {
-  const archive = await readNamedFile(flags.text("snapshot"), platform.disk);
+  const maxBytes = archiveMaxBytes(platform.host);
+  const archive = await readUserBytes(platform.disk, flags.text("snapshot"), maxBytes);
   return { snapshot: await takeInventory(archive), cluster: undefined };
 }
 

@@ -2,6 +2,7 @@
  * `rollcall secure add-datacenter`: writes the files of a secondary datacenter, and creates its
  * tokens in the primary one.
  */
+import { readUserText } from "../../limits/index.ts";
 import { checkFlagOrder, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
@@ -23,7 +24,6 @@ import {
   findClusterDirectory,
   readAgentDirectory,
   readDirectory,
-  readTextFile,
   recordSsh,
   requireOneGossipKey,
   serversOf,
@@ -146,7 +146,7 @@ async function addDatacenter(
     servers: new Map(servers.map((address, at) => [serverNameOf(name, at), address])),
     tokens: { replication: earlier?.setting("acl.tokens.replication") ?? createSecret(platform) },
     authority,
-    trusted: await readTextFile(disk, `${template.path}/tls/ca.pem`),
+    trusted: await readUserText(disk, `${template.path}/tls/ca.pem`),
     days: readDays(flags) ?? days,
   };
   const created = createDatacenterFiles(platform, options);

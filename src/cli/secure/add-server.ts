@@ -1,5 +1,6 @@
 /** `rollcall secure add-server`: writes the certificates and the configuration of more servers. */
 import { toPlain, type Value } from "../../encoding/hcl/index.ts";
+import { readUserText } from "../../limits/index.ts";
 import { checkFlagOrder, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { connectionFlags } from "./acl-connection.ts";
@@ -27,7 +28,6 @@ import {
   findClusterDirectory,
   parseConfig,
   prefixOf,
-  readTextFile,
   recordSsh,
   requireOneGossipKey,
   serversOf,
@@ -166,7 +166,7 @@ async function createFiles(
   requireOneGossipKey(directory);
   const authority = await readAuthority(context, directory);
   const defaults = await readCertificateDefaults(platform.disk, directory);
-  const trusted = await readTextFile(platform.disk, `${template.path}/tls/ca.pem`);
+  const trusted = await readUserText(platform.disk, `${template.path}/tls/ca.pem`);
   const { datacenter } = template;
   const peers = serversOf(directory, datacenter);
 

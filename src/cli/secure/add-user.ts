@@ -1,5 +1,6 @@
 /** `rollcall secure add-user`: writes the folder with which one person reaches the cluster. */
 import { isAbsolute, join } from "node:path";
+import { readUserText } from "../../limits/index.ts";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { AclConnection, connectionFlags } from "./acl-connection.ts";
@@ -18,7 +19,6 @@ import {
   findClusterDirectory,
   readDirectory,
   readOptionalFile,
-  readTextFile,
   requireUpgraded,
   serversOf,
   type ClusterDirectory,
@@ -128,7 +128,7 @@ async function writeFolder(
   const address = serversOf(directory, primary)[0]?.address ?? "";
   const folder = isAbsolute(path) ? path : join(host.workingDirectory(), path);
   const files = new Map([
-    ["ca.pem", await readTextFile(disk, `${root}/operator/ca.pem`)],
+    ["ca.pem", await readUserText(disk, `${root}/operator/ca.pem`)],
     ["certificate.pem", certificate],
     ["key.pem", privateKey],
     ["environment.sh", environmentScript(address, folder, createSecret(platform))],

@@ -2,6 +2,7 @@
  * `rollcall secure enable-auto-config`: writes the files with which the servers of a datacenter
  * accept client agents that have a JSON Web Token.
  */
+import { readUserText } from "../../limits/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -22,7 +23,6 @@ import {
   isConfigFile,
   prefixOf,
   readOptionalFile,
-  readTextFile,
   serversOf,
   sharedFilesOf,
   writeFile,
@@ -69,7 +69,7 @@ Usage: rollcall secure enable-auto-config [options]
       );
       const addresses = directory.isUpgraded ? "" : clients.setting("retry_join");
       const clientFiles = automaticClientFiles({ path: clients.path, files }, addresses);
-      const authority = await readTextFile(disk, `${clients.path}/tls/ca.pem`);
+      const authority = await readUserText(disk, `${clients.path}/tls/ca.pem`);
 
       const keyPath = `${output}/${SIGNING_KEY_FILE}`;
       const pem = flags.bool("new-key")

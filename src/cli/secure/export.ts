@@ -1,4 +1,5 @@
 /** `rollcall secure export`: prints the files that one machine needs, and no others. */
+import { readUserText } from "../../limits/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -9,7 +10,6 @@ import {
   findMachine,
   prefixOf,
   readDirectory,
-  readTextFile,
   type ClusterDirectory,
 } from "./directory/index.ts";
 import { encodeMachineFiles } from "./machine-files.ts";
@@ -99,7 +99,7 @@ async function readShared(
     );
   }
   if (isOnlyTls) {
-    return new Map([["tls/ca.pem", await readTextFile(disk, `${root}/${name}/tls/ca.pem`)]]);
+    return new Map([["tls/ca.pem", await readUserText(disk, `${root}/${name}/tls/ca.pem`)]]);
   }
   throw new Failure(
     `${root}/${name} contains the signing key, which must not be on any agent's machine. To export the files for an automatically provisioned machine, run rollcall secure issue-jwt NAME.`,

@@ -3,7 +3,13 @@
  * the owner and the mode that the agent needs.
  */
 import { join } from "node:path";
-import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
+import {
+  checkArgumentCount,
+  Failure,
+  type Command,
+  type CommandContext,
+  readInputText,
+} from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { printable } from "../output/difference.ts";
 import { quote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
@@ -60,7 +66,7 @@ Usage: rollcall secure install [options]
     checkArgumentCount(args, 0);
     if (flags.has("push-protocol")) return await serve(context);
 
-    const input = decodeMachineFiles(Buffer.from(await context.readStdin()).toString("utf8"));
+    const input = decodeMachineFiles(await readInputText("-", context));
     requireExpectedDirectory(input.configDir, flags.text("config-dir"));
     const target = join(flags.text("root"), input.configDir);
     const plan = await planFiles(platform.disk, target, input, flags.bool("force"));

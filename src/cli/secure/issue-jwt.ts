@@ -2,6 +2,7 @@
  * `rollcall secure issue-jwt`: prints the files of a machine that joins through `auto_config`,
  * including a new JSON Web Token for its node name.
  */
+import { readUserText } from "../../limits/index.ts";
 import { IDENTITY_NAME } from "../../model/index.ts";
 import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -16,7 +17,6 @@ import {
   directoryFlag,
   findClusterDirectory,
   readDirectory,
-  readTextFile,
   type AgentDirectory,
 } from "./directory/index.ts";
 import { DEFAULT_CONFIG_DIR, quote } from "./cluster-files.ts";
@@ -69,10 +69,10 @@ Usage: rollcall secure issue-jwt [options] NAME
     }
 
     const keyPath = `${shared.path}/${SIGNING_KEY_FILE}`;
-    const key = parseSigningKey(keyPath, await readTextFile(disk, keyPath));
+    const key = parseSigningKey(keyPath, await readUserText(disk, keyPath));
     const jwt = signJwt(key, { node, nowMs: clock.wallMs(), ttlMs });
     const files = new Map(shared.files)
-      .set("tls/ca.pem", await readTextFile(disk, `${shared.path}/tls/ca.pem`))
+      .set("tls/ca.pem", await readUserText(disk, `${shared.path}/tls/ca.pem`))
       .set("node.hcl", `node_name = ${quote(node)}\nauto_config { intro_token = ${quote(jwt)} }\n`);
     const [, configDir = DEFAULT_CONFIG_DIR] =
       /^(.+)\/tls\/ca\.pem$/.exec(shared.setting("ca_file")) ?? [];

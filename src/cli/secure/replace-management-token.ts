@@ -5,6 +5,7 @@
  * The new secret is saved before its token exists, and the old token is deleted last. So after an
  * interruption the operator has a working token, and a second run completes the replacement.
  */
+import { readUserText } from "../../limits/index.ts";
 import { validateUuid } from "../../model/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
@@ -16,7 +17,6 @@ import {
   findClusterDirectory,
   readDirectory,
   readOptionalFile,
-  readTextFile,
   type AgentDirectory,
 } from "./directory/index.ts";
 import {
@@ -139,7 +139,7 @@ async function requireOwnCluster(
 async function readGivenSecret({ flags, platform }: CommandContext): Promise<string | undefined> {
   const path = flags.text("new-token-file");
   if (path === "") return undefined;
-  const secret = (await readTextFile(platform.disk, path)).trim();
+  const secret = (await readUserText(platform.disk, path)).trim();
   if (validateUuid(secret) === undefined) return secret;
   throw new Failure(`${path} must contain only a token's secret.`);
 }

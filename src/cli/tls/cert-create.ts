@@ -2,9 +2,10 @@
  * `rollcall tls cert create`: creates a certificate for an agent, or for commands that connect to
  * one.
  */
+import { PEM_TEXT, readUserText } from "../../limits/index.ts";
 import { createAgentCertificate, type AgentCertificateKind } from "../../mesh/ca/index.ts";
 import type { Disk } from "../../platform/index.ts";
-import { Failure, prefixErrors, readNamedFile, type Command } from "../base/command.ts";
+import { Failure, prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import {
   authorityFiles,
@@ -85,8 +86,11 @@ Usage: rollcall tls cert create [options]
     const certificateFile = flags.text("ca") || defaults.certificate;
     const keyFile = flags.text("key") || defaults.privateKey;
     const authority = {
-      certificate: await prefixErrors("Error reading CA", readText(disk, certificateFile)),
-      privateKey: await prefixErrors("Error reading CA key", readText(disk, keyFile)),
+      certificate: await prefixErrors(
+        "Error reading CA",
+        readUserText(disk, certificateFile, PEM_TEXT),
+      ),
+      privateKey: await prefixErrors("Error reading CA key", readUserText(disk, keyFile, PEM_TEXT)),
     };
     if (kind === "server") stdout(SERVER_WARNING);
     stdout(`==> Using ${certificateFile} and ${keyFile}\n`);
@@ -104,10 +108,6 @@ Usage: rollcall tls cert create [options]
     return 0;
   },
 };
-
-async function readText(disk: Disk, path: string): Promise<string> {
-  return Buffer.from(await readNamedFile(path, disk)).toString("utf8");
-}
 
 /** Returns the first numbered files of which neither exists. */
 async function findFreeFiles(disk: Disk, prefix: string): Promise<KeyPairFiles> {

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
+import { SAVED_FORMS } from "../../limits/user-files.testkit.ts";
 import { noLogger } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { checkConfiguration, type Configuration } from "../core/configuration.ts";
@@ -113,6 +114,14 @@ describe("the start of a server", () => {
     expect(recovered).toEqual([parsePeersJson(OBJECTS, 3)]);
     expect(await files()).toEqual(["peers.info"]);
     expect(await start().outcome).toBe("nothing to do");
+  });
+
+  test.each(SAVED_FORMS)("applies peers.json that is saved as %s", async (_, save) => {
+    await createFiles("peers.info");
+    await platform.disk.replace(`${directory}/peers.json`, save(`${OBJECTS}\n`));
+    const { outcome, recovered } = start();
+    expect(await outcome).toBe("recovered");
+    expect(recovered).toEqual([parsePeersJson(OBJECTS, 3)]);
   });
 
   test("fails with an invalid peers.json, and keeps it", async () => {

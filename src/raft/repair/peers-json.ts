@@ -9,6 +9,7 @@
  * not exist, the file is from such a version, and is deleted without being applied.
  */
 import { messageOf } from "../../errors/index.ts";
+import { readOptionalBytes, readOptionalText } from "../../limits/index.ts";
 import type { Disk, Logger } from "../../platform/index.ts";
 import { checkConfiguration, type Configuration, type Server } from "../core/configuration.ts";
 
@@ -50,10 +51,10 @@ export async function recoverByPeersJson(
 ): Promise<"recovered" | "nothing to do"> {
   const path = `${directory}/peers.json`;
   const infoPath = `${directory}/peers.info`;
-  if ((await disk.read(infoPath)) === undefined) {
+  if ((await readOptionalBytes(disk, infoPath)) === undefined) {
     // Delete peers.json before writing peers.info. In the other order, a crash in between would
     // leave both files, and the next start would apply the peers.json of an early Consul version.
-    if ((await disk.read(path)) !== undefined) {
+    if ((await readOptionalBytes(disk, path)) !== undefined) {
       await disk.remove(path);
       logger.info("deleted peers.json file (see peers.info for details)", { path });
     }
@@ -61,12 +62,12 @@ export async function recoverByPeersJson(
     await disk.replace(infoPath, Buffer.from(INFO));
     return "nothing to do";
   }
-  const bytes = await disk.read(path);
-  if (bytes === undefined) return "nothing to do";
+  const text = await readOptionalText(disk, path);
+  if (text === undefined) return "nothing to do";
   logger.info("found peers.json file, recovering Raft configuration...", { path });
   let configuration: Configuration;
   try {
-    configuration = parsePeersJson(Buffer.from(bytes).toString(), raftProtocol, parseJson);
+    configuration = parsePeersJson(text, raftProtocol, parseJson);
   } catch (error) {
     throw new Error(`recovery failed to parse peers.json: ${messageOf(error)}`, { cause: error });
   }

@@ -10,6 +10,7 @@
  * has lost its term too must count toward no majority, so it does not start.
  */
 import { invalidConfig, RollcallError } from "../../errors/index.ts";
+import { readOptionalText } from "../../limits/index.ts";
 import type { Disk, Logger } from "../../platform/index.ts";
 import type { SnapshotStore, StoredSnapshot } from "../api.ts";
 import { READ_BYTES_MAX } from "../applier.ts";
@@ -185,7 +186,7 @@ export function findLoss(
  */
 export async function readSkippedEntries({ disk, directory }: Location): Promise<Set<Index>> {
   const path = `${directory}/skipped-entries`;
-  const text = Buffer.from((await disk.read(path)) ?? []).toString();
+  const text = (await readOptionalText(disk, path)) ?? "";
   if (/^[\d\s]*$/.test(text)) return new Set(text.match(/\d+/g)?.map(Number));
   throw invalidConfig(`${path} must contain only indexes, one per line`);
 }

@@ -2,6 +2,7 @@
  * Logins to Vault. The parameters of an auth method are those of its login request, or those of
  * Vault Agent, from which the request is derived (Vault docs: "Auto-auth methods").
  */
+import { readUserText } from "../../limits/index.ts";
 import { invalid } from "./ca-settings.ts";
 import type { LoginContext, Params } from "./vault-cloud-login.ts";
 
@@ -166,9 +167,7 @@ const textsOf = ({ params }: AuthMethod): Params =>
   );
 
 async function readSecret({ platform }: LoginContext, path: string): Promise<string> {
-  const bytes = await platform.disk.read(path);
-  if (bytes === undefined) throw new Error(`open ${path}: no such file or directory`);
-  return new TextDecoder().decode(bytes).trim();
+  return (await readUserText(platform.disk, path)).trim();
 }
 
 const words = (text: string): readonly string[] => text.split(/\s+/).filter(Boolean);

@@ -1,6 +1,7 @@
 /** Creates what the handlers of ACL methods use, from the server's configuration. */
 import { join } from "node:path";
 import { AccessRecorder } from "../../acl/index.ts";
+import { readOptionalText } from "../../limits/index.ts";
 import { AclClient, type Delegate, type RpcPool } from "../../rpc/index.ts";
 import { onThreads, type Platform } from "../../platform/index.ts";
 import { FilteredValues, TokenResolver } from "../access/index.ts";
@@ -140,8 +141,7 @@ function resetFile({ platform, config }: ServerSetup): BootstrapReset {
   const path = join(config.dataDir, "acl-bootstrap-reset");
   return {
     read: async () => {
-      const bytes = await platform.disk.read(path);
-      const text = bytes === undefined ? "" : new TextDecoder().decode(bytes).trim();
+      const text = (await readOptionalText(platform.disk, path))?.trim() ?? "";
       // As in Consul, text after the first number is ignored, such as the line that a second
       // `echo … >>` appends.
       const [digits] = /^\d{1,15}(?!\d)/.exec(text) ?? [];

@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { truncateSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { Client, type ClientOptions, type Runtime } from "@rollcall/client";
 import { expect, test } from "vitest";
@@ -36,6 +36,19 @@ test("the option comes before the token file, and the file before CONSUL_HTTP_TO
   writeFileSync(file, "of-file\n");
   expect(await requestOf(variables)).toMatchObject({ "X-Consul-Token": "of-file" });
   expect(await requestOf(variables, { token: "own" })).toMatchObject({ "X-Consul-Token": "own" });
+});
+
+test("names a token file that is UTF-16, has more than the secret, or is too large", async () => {
+  const file = `${createDirectory()}/token`;
+  const variables = { CONSUL_HTTP_TOKEN_FILE: file };
+  for (const content of [Buffer.from("\ufeffsecret", "utf16le"), "AccessorID: a\nSecretID: b"]) {
+    writeFileSync(file, content);
+    await expect(requestOf(variables)).rejects.toThrow(
+      `${file} must contain only the secret, saved as UTF-8`,
+    );
+  }
+  truncateSync(file, 2 ** 30);
+  await expect(requestOf(variables)).rejects.toThrow(`${file} is larger than the limit of 32 MiB`);
 });
 
 test("sends CONSUL_HTTP_AUTH", async () => {

@@ -8,9 +8,10 @@
 import { isUtf8 } from "node:buffer";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { messageOf, RollcallError } from "../../../errors/index.ts";
+import { readUserBytes } from "../../../limits/index.ts";
 import type { Disk, Platform } from "../../../platform/index.ts";
 import { findSyntaxFault, type Syntax } from "../../../encoding/syntax/index.ts";
-import { Failure, readNamedFile } from "../../base/command.ts";
+import { Failure } from "../../base/command.ts";
 import { hasDotName, refusal } from "./key-folder.ts";
 
 /** The contents of files by their paths below the directory, with slashes on all systems. */
@@ -32,7 +33,7 @@ export async function readFiles(
     let skippedCount = 0;
     for await (const name of listFiles(platform.disk, root, "")) {
       if (hasDotName(name)) skippedCount += 1;
-      else files.set(name, await readNamedFile(join(root, name), platform.disk));
+      else files.set(name, await readUserBytes(platform.disk, join(root, name)));
     }
     return { files, skippedCount };
   } catch (error) {

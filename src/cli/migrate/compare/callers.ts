@@ -3,8 +3,9 @@ import { createAuthorizer, policiesOfToken, type NamedPolicy } from "../../../ac
 import type { ValueOf } from "../../../api/index.ts";
 import type { RuntimeConfig } from "../../../config/index.ts";
 import { refused } from "../../../errors/index.ts";
+import { readUserText } from "../../../limits/index.ts";
 import type { ReadView } from "../../../server/state/index.ts";
-import { readNamedFile, type CommandContext } from "../../base/command.ts";
+import type { CommandContext } from "../../base/command.ts";
 import { missingPermission } from "../read-cluster.ts";
 import type { LiveAgent } from "./live-agent.ts";
 
@@ -33,8 +34,7 @@ export const ANONYMOUS: Caller = { label: "the anonymous token", secret: "anonym
 export async function readCallers(context: CommandContext, own = ""): Promise<Callers> {
   const ofFiles: Caller[] = [];
   for (const path of context.flags.list(TOKEN_FILES)) {
-    const bytes = await readNamedFile(path, context.platform.disk);
-    const secret = Buffer.from(bytes).toString("utf8").trim();
+    const secret = (await readUserText(context.platform.disk, path)).trim();
     if (!/^[ -~]+$/.test(secret)) throw refused(`${path} must contain only a token's secret`);
     ofFiles.push({ label: `the token in ${path}`, secret });
   }

@@ -1,4 +1,5 @@
 /** Reads and writes the CA and the intermediate CA of the cluster's directory. */
+import { readUserText } from "../../../limits/index.ts";
 import type { KeyPair } from "../../../mesh/ca/index.ts";
 import { secondsTimestamp, type Disk, type Platform } from "../../../platform/index.ts";
 import { parseValidity } from "../../../tls/index.ts";
@@ -7,7 +8,6 @@ import {
   haveCommonKey,
   parseCertificates,
   readOptionalFile,
-  readTextFile,
   writeFile,
   type ClusterDirectory,
 } from "../directory/index.ts";
@@ -47,8 +47,8 @@ export async function findAuthority(disk: Disk, path: string): Promise<KeyPair |
   const file = (await disk.list(path))?.find(({ name }) => name.endsWith("-agent-ca.pem"))?.name;
   if (file === undefined) return undefined;
   return {
-    certificate: await readTextFile(disk, `${path}/${file}`),
-    privateKey: await readTextFile(disk, `${path}/${file.replace(/\.pem$/, "-key.pem")}`),
+    certificate: await readUserText(disk, `${path}/${file}`),
+    privateKey: await readUserText(disk, `${path}/${file.replace(/\.pem$/, "-key.pem")}`),
   };
 }
 

@@ -7,9 +7,9 @@ import {
   type Value,
 } from "../../../encoding/hcl/index.ts";
 import { messageOf } from "../../../errors/index.ts";
+import { readUserText } from "../../../limits/index.ts";
 import type { Disk } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
-import { readTextFile } from "./read-files.ts";
 
 export interface AgentDirectory {
   /** The path within the cluster's directory, such as `server-1` or `dc2-nodes/app-1`. */
@@ -49,7 +49,7 @@ export async function readAgentDirectory(
   const files = new Map<string, string>();
   for (const entry of entries) {
     if (entry.kind !== "file" || !isConfigFile(entry.name)) continue;
-    files.set(entry.name, await readTextFile(disk, `${path}/${entry.name}`));
+    files.set(entry.name, await readUserText(disk, `${path}/${entry.name}`));
   }
 
   const documents = [...files].map(([file, text]) => parseConfig(`${path}/${file}`, text));

@@ -1,5 +1,6 @@
 /** The file `cluster.json`, which has what the configuration files and certificates cannot say. */
 import { messageOf } from "../../../errors/index.ts";
+import { readOptionalText } from "../../../limits/index.ts";
 import { int, jsonDecoder, list, map, struct, text } from "../../../model/index.ts";
 import type { Disk } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
@@ -85,9 +86,9 @@ export const encodeRecord = (record: Partial<ClusterRecord>): string =>
  */
 export async function readRecord(disk: Disk, root: string): Promise<ClusterRecord> {
   const path = `${root}/${RECORD_FILE}`;
-  const bytes = await disk.read(path);
+  const json = await readOptionalText(disk, path);
   try {
-    const stored = decode(bytes === undefined ? "{}" : new TextDecoder().decode(bytes));
+    const stored = decode(json ?? "{}");
     if (stored.format > CURRENT_FORMAT) throw new Failure("a later version of Rollcall wrote it");
     return {
       format: stored.format,

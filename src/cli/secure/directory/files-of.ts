@@ -1,9 +1,9 @@
 /** Collects the files that one machine needs. */
-import { isUtf8 } from "node:buffer";
 import { createPrivateKey } from "node:crypto";
 import { toPlain, type Value } from "../../../encoding/hcl/index.ts";
+import { readUserText } from "../../../limits/index.ts";
 import type { Disk } from "../../../platform/index.ts";
-import { Failure, readNamedFile } from "../../base/command.ts";
+import { Failure } from "../../base/command.ts";
 import { SIGNING_KEY_FILE } from "../auto-config-files.ts";
 import { isConfigFile, parseConfig } from "./agent-directory.ts";
 import { prefixOf, type ClusterDirectory, type Machine } from "./cluster-directory.ts";
@@ -128,9 +128,7 @@ export async function readTree(disk: Disk, directory: string): Promise<Map<strin
       for (const [inner, text] of await readTree(disk, path)) files.set(`${name}/${inner}`, text);
       continue;
     }
-    const bytes = await readNamedFile(path, disk);
-    if (!isUtf8(bytes)) throw new Failure(`${path} is not a UTF-8 text file.`);
-    files.set(name, Buffer.from(bytes).toString("utf8"));
+    files.set(name, await readUserText(disk, path));
   }
   return files;
 }

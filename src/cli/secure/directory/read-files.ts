@@ -1,17 +1,14 @@
 /** Reads the text files, certificates and shell scripts of the cluster's directory. */
 import { X509Certificate } from "node:crypto";
+import { readOptionalText } from "../../../limits/index.ts";
 import type { Disk } from "../../../platform/index.ts";
-import { readNamedFile } from "../../base/command.ts";
 import { canonicalAddress } from "../cluster-files.ts";
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
-export const readTextFile = async (disk: Disk, path: string): Promise<string> =>
-  Buffer.from(await readNamedFile(path, disk)).toString("utf8");
-
 /** Returns the text of a file, or "" if it is missing. */
 export const readOptionalFile = async (disk: Disk, path: string): Promise<string> =>
-  Buffer.from((await disk.read(path)) ?? "").toString("utf8");
+  (await readOptionalText(disk, path)) ?? "";
 
 /** Lists the subdirectories, except the hidden ones in which commands work. */
 export const listDirectories = async (disk: Disk, path: string): Promise<readonly string[]> =>

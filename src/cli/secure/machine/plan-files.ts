@@ -1,4 +1,5 @@
 /** Compares the files that a machine should have with those that it has. */
+import { readOptionalBytes } from "../../../limits/index.ts";
 import type { Disk } from "../../../platform/index.ts";
 import type { MachineFiles } from "../machine-files.ts";
 import { readRecord, type InstallRecord } from "./install-record.ts";
@@ -84,7 +85,8 @@ export async function readFiles(
 ): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>();
   for (const path of paths) {
-    const bytes = await disk.read(`${target}/${path}`);
+    // A byte order mark must stay, because the recorded hash of the file includes it.
+    const bytes = await readOptionalBytes(disk, `${target}/${path}`);
     if (bytes !== undefined) files.set(path, Buffer.from(bytes).toString("utf8"));
   }
   return files;

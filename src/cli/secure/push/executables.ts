@@ -1,7 +1,13 @@
 /** Decides which executable each machine gets, and reads it. Only `-release` upgrades a machine. */
+import {
+  archiveMaxBytes,
+  readOptionalBytes,
+  readOptionalText,
+  readUserBytes,
+} from "../../../limits/index.ts";
 import { isAtLeast, PREVIOUS_VERSION, VERSION } from "../../../model/index.ts";
 import type { Disk } from "../../../platform/index.ts";
-import { Failure, readNamedFile, type CommandContext } from "../../base/command.ts";
+import { Failure, type CommandContext } from "../../base/command.ts";
 import { sha256Of } from "../machine/machine-connection.ts";
 import type { MachineFacts } from "../machine/requests.ts";
 
@@ -99,7 +105,10 @@ export class Executables {
   #read({ directory, checksums }: Release, name: string): Promise<Uint8Array> {
     const path = `${directory}/${name}`;
     return this.#readOnce(path, async () => {
-      const bytes = checksums.has(name) ? await this.#context.platform.disk.read(path) : undefined;
+      const { disk, host } = this.#context.platform;
+      const bytes = checksums.has(name)
+        ? await readOptionalBytes(disk, path, archiveMaxBytes(host))
+        : undefined;
       if (bytes === undefined) throw new Failure(`The release in ${directory} lacks ${name}.`);
       if (sha256Of(bytes) === checksums.get(name)) return bytes;
       throw new Failure(`${path} doesn't match its checksum in SHA256SUMS.`);
@@ -113,7 +122,8 @@ export class Executables {
     if (launcher.length > 1 || target !== `${os}-${arch === "amd64" ? "x64" : arch}`) {
       throw new Failure(`The machine needs the executable for ${target}. Pass it with -release.`);
     }
-    return await this.#readOnce(program, () => readNamedFile(program, platform.disk));
+    const maxBytes = archiveMaxBytes(platform.host);
+    return await this.#readOnce(program, () => readUserBytes(platform.disk, program, maxBytes));
   }
 
   #readOnce(path: string, read: () => Promise<Uint8Array>): Promise<Uint8Array> {
@@ -132,7 +142,7 @@ export function validateUpgrade(from: string, to: string): string | undefined {
 }
 
 async function readRelease(disk: Disk, directory: string): Promise<Release> {
-  const text = Buffer.from((await disk.read(`${directory}/SHA256SUMS`)) ?? "").toString("utf8");
+  const text = (await readOptionalText(disk, `${directory}/SHA256SUMS`)) ?? "";
   const checksums = new Map<string, string>();
   for (const [, sha256 = "", name = ""] of text.matchAll(/^([\da-f]{64}) [ *]([\w.+-]+)$/gm)) {
     checksums.set(name, sha256);

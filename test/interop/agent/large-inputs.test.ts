@@ -2,7 +2,7 @@
  * Gives each command an input of 1 GiB, which it must refuse with less than 256 MiB of memory.
  *
  * @module-tag extended
- * @module-tag linux
+ * @module-tag root-namespaces
  * @module-tag python3
  */
 import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
@@ -21,15 +21,17 @@ print("\\npeak", resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
 sys.exit(code)`;
 
 /**
- * Runs a shell script in which `rollcall` has the heap of a 256 MiB container, and no agent to
- * connect to. Fails if it uses more memory than that container has.
+ * Runs a shell script in which `rollcall` sees an imitated memory limit of 256 MiB, and has no
+ * agent to connect to. Fails if it exceeds that limit.
  */
 async function runWithLittleMemory(directory: string, script: string) {
   const setup = `
+    mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory || exit
+    echo 268435456 | tee memory.max > memory/memory.limit_in_bytes
     cd "$1"
-    export CONSUL_HTTP_ADDR=${address}:1 NODE_OPTIONS=--max-old-space-size=192
+    export CONSUL_HTTP_ADDR=${address}:1
     rollcall() { "$0" "$@"; }`;
-  const shell = ["bash", "-c", `${setup}\n${script}`, ROLLCALL, directory];
+  const shell = ["unshare", "--mount", "bash", "-c", `${setup}\n${script}`, ROLLCALL, directory];
   const result = await run(["python3", "-c", MEASURE, ...shell]);
   expect(Number(/^peak (\d+)$/m.exec(result.stdout)?.[1])).toBeLessThan(256 * 1024);
   return result;

@@ -182,6 +182,7 @@ const PATTERNS: Readonly<Record<keyof typeof API, Patterns>> = {
       /^services register (-id=x web\.json|-port=80 web\.json|both\.json|nosvc\.hcl) =>/,
       /^services deregister (noname\.hcl|nosvc\.hcl|both\.json) =>/,
       /^services register full\.json => err\| Warning/,
+      /^kv import .*"unknown".* =>|^kv get -keys im => out\| im7/,
     ],
   },
   "refused-flags": {

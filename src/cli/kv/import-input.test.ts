@@ -9,6 +9,7 @@ test.each([
   ["kv.json", "To import a file, put @ before its name: @kv.json"],
   ["2024.json", "To import a file, put @ before its name: @2024.json"],
   ['{"a": "b"}', 'The data must be a list in the format of "rollcall kv export"'],
+  ['[{"key": "a", "valeu": "MQ=="}]', 'unknown field "valeu"'],
   ['[{"key": "a"}, {"key": "b", "namespace": "shop"}]', 'b belongs to the "shop" namespace'],
   ['[{"key": "a", "partition": "eu"}]', 'a belongs to the "eu" partition'],
 ])("refuses %s with the cause", async (data, cause) => {

@@ -34,7 +34,8 @@ const Entry = struct("Entry", {
   ModifyIndex: uint64(),
 });
 type Entry = Static<typeof Entry>;
-const decodeEntries = jsonDecoder(list(Entry), { unknown: "ignore" });
+// An entry with a misspelled `value` would otherwise empty its key.
+const decodeEntries = jsonDecoder(list(Entry), { unknown: "refuse" });
 
 /** The number of operations in a transaction that all versions of Consul accept. */
 const BATCH_ENTRIES = 64;

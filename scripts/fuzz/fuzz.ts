@@ -83,6 +83,12 @@ const KINDS = [
     file: "src/agent/calls/cache-file.test.ts",
     tests: "mutated",
   },
+  {
+    kind: "aws",
+    inputs: "AWS profiles",
+    file: "src/http-client/cloud/aws-credentials.test.ts",
+    tests: "mutated",
+  },
   { kind: "hpack", inputs: "HTTP/2 headers", file: "src/grpc/hpack.test.ts", tests: "any bytes" },
 ];
 

@@ -396,7 +396,7 @@ get_from_conda() {
 # Each row is PROGRAM:PACKAGE. Later versions of Nomad and Vault are not under an open license.
 for row in nomad:nomad==1.6.3 vault:vault==v1.1.3 traefik:traefik==3.7.1 tofu:opentofu==1.11.5 \
   helm:kubernetes-helm==4.2.0 etcd:etcd==3.4.16 coredns:coredns==1.8.4 \
-  docker-compose:docker-compose==5.5.1; do
+  minio:minio-server==2025.01.20.14.49.07 docker-compose:docker-compose==5.5.1; do
   provide "${row%%:*}" get_from_conda "${row%%:*}" "${row#*:}"
 done
 

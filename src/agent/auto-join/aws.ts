@@ -3,13 +3,16 @@ import {
   awsEndpoint,
   elementsAt,
   findAwsCredentials,
-  findAwsRegion,
+  findOwnAwsRegion,
   FORM,
   formBody,
   listAt,
+  openAws,
   parseJson,
   parseXml,
+  profileIn,
   readPages,
+  regionOfEnvironment,
   request,
   signAwsRequest,
   textAt,
@@ -32,10 +35,15 @@ interface Api {
 
 export const findAwsAddresses: FindAddresses = async (cloud, args) => {
   const service = args.get("service") === "ecs" ? "ecs" : "ec2";
-  const region = await findAwsRegion(cloud, args);
-  const credentials = await findAwsCredentials(cloud, args, region);
-  const endpoint = args.get("endpoint")?.replace(/\/$/, "") ?? awsEndpoint(cloud, service, region);
-  const api = { cloud, service, endpoint, region, credentials } as const;
+  const aws = await openAws(cloud);
+  // The default profile's region is often that of some other tool. The cluster is more likely in the
+  // agent's own region, where Consul looks too.
+  const ofProfile = aws.profile === "default" ? undefined : profileIn(aws).get("region");
+  const region =
+    args.get("region") || regionOfEnvironment(aws) || ofProfile || (await findOwnAwsRegion(aws));
+  const endpoint = args.get("endpoint")?.replace(/\/$/, "") ?? awsEndpoint(aws, service, region);
+  const credentials = await findAwsCredentials(aws, args, region);
+  const api = { cloud: aws, service, endpoint, region, credentials } as const;
   return service === "ecs" ? findTasks(api, args) : findInstances(api, args);
 };
 
@@ -81,7 +89,7 @@ async function findInstances(api: Api, args: Arguments): Promise<readonly string
     "Filter.2.Value.1": "running",
   };
   const instances = await readPages<XmlElement>(async (NextToken) => {
-    const body = formBody({ ...filters, ...(NextToken === "" ? {} : { NextToken }) });
+    const body = formBody({ ...filters, NextToken });
     const text = await call(api, { "content-type": FORM["content-type"][0] }, body);
     const [response] = elementsAt(parseXml(text), "DescribeInstancesResponse");
     if (response === undefined) throw new Error(`${api.endpoint}: not an EC2 response`);

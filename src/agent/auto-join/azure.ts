@@ -10,6 +10,8 @@ import {
   listAt,
   parseJson,
   readPages,
+  readText,
+  refuseVariables,
   requestJson,
   requestMetadata,
   requiredAt,
@@ -23,6 +25,14 @@ import {
 const API = "https://management.azure.com";
 const METADATA = "http://169.254.169.254/metadata";
 const API_VERSION = "2018-10-01";
+/** The variables by which Azure's SDKs select the other kinds of identities. */
+const UNSUPPORTED_IDENTITIES = [
+  "AZURE_CERTIFICATE_PATH",
+  "AZURE_CLIENT_CERTIFICATE_PATH",
+  "AZURE_USERNAME",
+  "IDENTITY_ENDPOINT",
+  "MSI_ENDPOINT",
+];
 
 export const findAzureAddresses: FindAddresses = async (cloud, args) => {
   const [tagName, tagValue, group, scaleSet] = [
@@ -35,6 +45,9 @@ export const findAzureAddresses: FindAddresses = async (cloud, args) => {
   const hasScaleSet = group !== "" && scaleSet !== "";
   if (hasTag === hasScaleSet) {
     throw new Error("use either tag_name and tag_value, or resource_group and vm_scale_set");
+  }
+  if (!/^(AzurePublicCloud)?$/i.test(cloud.platform.host.env("AZURE_ENVIRONMENT") ?? "")) {
+    throw new Error("AZURE_ENVIRONMENT is not supported, except for AzurePublicCloud");
   }
   const headers = bearer(await findToken(cloud, args));
   const subscription = encodeURIComponent(await findSubscription(cloud, args));
@@ -60,7 +73,8 @@ export const findAzureAddresses: FindAddresses = async (cloud, args) => {
 };
 
 /**
- * Returns an access token for the configured client, or for the managed identity of the machine.
+ * Returns an access token for the configured client, for the workload identity of the pod, or for
+ * the managed identity of the machine.
  */
 async function findToken(cloud: Cloud, args: Arguments): Promise<string> {
   const tenant = argumentOr(cloud, args, "tenant_id", "ARM_TENANT_ID", "AZURE_TENANT_ID");
@@ -72,21 +86,36 @@ async function findToken(cloud: Cloud, args: Arguments): Promise<string> {
     "ARM_CLIENT_SECRET",
     "AZURE_CLIENT_SECRET",
   );
-  if (tenant !== "" && client !== "" && secret !== "") {
+  const { host } = cloud.platform;
+  const tokenFile = host.env("AZURE_FEDERATED_TOKEN_FILE") ?? "";
+  if (secret !== "" || tokenFile !== "") {
+    if (tenant === "" || client === "") {
+      throw new Error("a client secret or a federated token needs tenant_id and client_id");
+    }
+    const proof =
+      secret === ""
+        ? {
+            client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
+            client_assertion: (await readText(cloud, tokenFile)).trim(),
+          }
+        : { client_secret: secret };
     const body = formBody({
       grant_type: "client_credentials",
       client_id: client,
-      client_secret: secret,
       scope: `${API}/.default`,
+      ...proof,
     });
+    const authority = host.env("AZURE_AUTHORITY_HOST") || "login.microsoftonline.com";
+    const authorityHost = authority.replace(/^https:\/\/|\/$/g, "");
     const response = await requestJson(cloud, {
       method: "POST",
-      url: `https://login.microsoftonline.com/${encodeURIComponent(tenant)}/oauth2/v2.0/token`,
+      url: `https://${authorityHost}/${encodeURIComponent(tenant)}/oauth2/v2.0/token`,
       headers: FORM,
       body,
     });
     return requiredAt(response, "access_token");
   }
+  refuseVariables(cloud, UNSUPPORTED_IDENTITIES);
   const path = withQuery("identity/oauth2/token", {
     "api-version": "2018-02-01",
     resource: `${API}/`,

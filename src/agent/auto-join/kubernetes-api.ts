@@ -8,8 +8,10 @@ import {
   bearer,
   homePath,
   listAt,
+  readDefaultFile,
   readText,
   textAt,
+  TOLERANT,
   valueAt,
   type Arguments,
   type Cloud,
@@ -31,16 +33,23 @@ const SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
  * @throws {Error} if there are no credentials, or they are not supported
  */
 export async function findKubernetesApi(cloud: Cloud, args: Arguments): Promise<KubernetesApi> {
-  const { host, disk } = cloud.platform;
-  const configured = args.get("kubeconfig") || host.env("KUBECONFIG");
-  if (configured) return readKubeconfig(cloud, configured);
-  const path = homePath(cloud, ".kube/config");
-  if (path !== undefined && (await disk.read(path)) !== undefined) {
-    return readKubeconfig(cloud, path);
+  const { host } = cloud.platform;
+  const configured = args.get("kubeconfig") || kubeconfigOfEnvironment(cloud);
+  if (configured) {
+    const config = await parseYaml(await readText(cloud, configured));
+    if (config === undefined) throw new Error(`${configured}: not a YAML document`);
+    return useKubeconfig(cloud, configured, config);
   }
+  const path = homePath(cloud, ".kube/config");
+  const text = await readDefaultFile(cloud, path);
+  const config = text && (await parseYaml(text));
+  if (path !== undefined && textAt(config, "current-context") !== "") {
+    return useKubeconfig(cloud, path, config);
+  }
+
   const address = host.env("KUBERNETES_SERVICE_HOST");
   if (!address) {
-    throw new Error("there is no kubeconfig file, and the agent is not running in a pod");
+    throw new Error("there is no usable kubeconfig file, and the agent is not running in a pod");
   }
   const port = Number(host.env("KUBERNETES_SERVICE_PORT") || "443");
   // The token is read each time, because Kubernetes replaces it.
@@ -52,9 +61,27 @@ export async function findKubernetesApi(cloud: Cloud, args: Arguments): Promise<
   };
 }
 
-async function readKubeconfig(cloud: Cloud, path: string): Promise<KubernetesApi> {
+function kubeconfigOfEnvironment({ platform: { host } }: Cloud): string | undefined {
+  const paths = host
+    .env("KUBECONFIG")
+    ?.split(host.os === "windows" ? ";" : ":")
+    .filter(Boolean);
+  if (paths !== undefined && paths.length > 1)
+    throw new Error("KUBECONFIG must name only one file");
+  return paths?.[0];
+}
+
+/** Returns undefined for invalid YAML, because the library's error quotes lines with secrets. */
+async function parseYaml(text: string): Promise<unknown> {
   const { parse } = await import("yaml");
-  const config: unknown = parse(await readText(cloud, path));
+  try {
+    return parse(text, { logLevel: "error" }) as unknown;
+  } catch {
+    return undefined;
+  }
+}
+
+async function useKubeconfig(cloud: Cloud, path: string, config: unknown): Promise<KubernetesApi> {
   const named = (list: string, name: string, member: string): unknown =>
     valueAt(
       listAt(config, list).find((entry) => textAt(entry, "name") === name),
@@ -65,6 +92,7 @@ async function readKubeconfig(cloud: Cloud, path: string): Promise<KubernetesApi
   const user = named("users", textAt(context, "user"), "user");
   const server = textAt(cluster, "server").replace(/\/$/, "");
   if (server === "") throw new Error(`${path}: the current context has no server`);
+  if (textAt(user, "as") !== "") throw new Error(`${path}: "as" is not supported`);
 
   /** Reads a value that is in the file itself (Base64), or in another file relative to it. */
   const content = async (from: unknown, name: string): Promise<string | undefined> => {
@@ -73,7 +101,7 @@ async function readKubeconfig(cloud: Cloud, path: string): Promise<KubernetesApi
     const file = textAt(from, name);
     if (file === "") return undefined;
     const isAbsolute = /^([/\\]|[a-z]:)/i.test(file);
-    return readText(cloud, isAbsolute ? file : path.replace(/[^/\\]*$/, "") + file);
+    return readText(cloud, isAbsolute ? file : path.replace(/[^/\\]*$/, "") + file, TOLERANT);
   };
   const ca = await content(cluster, "certificate-authority");
   const cert = await content(user, "client-certificate");

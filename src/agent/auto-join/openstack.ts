@@ -7,17 +7,21 @@ import {
   listAt,
   parseJson,
   readPages,
+  readText,
+  refuseVariables,
   request,
   requestJson,
   requestMetadata,
   requiredAt,
   textAt,
+  TOLERANT,
   valueAt,
   withQuery,
   type Arguments,
   type Cloud,
   type FindAddresses,
 } from "../../http-client/cloud/index.ts";
+import type { TlsOptions } from "../../platform/index.ts";
 
 const METADATA = "http://169.254.169.254/openstack/latest/meta_data.json";
 const SERVERS_PER_PAGE = 500;
@@ -28,7 +32,9 @@ export const findOpenStackAddresses: FindAddresses = async (cloud, args) => {
     requiredAt(parseJson(await requestMetadata(cloud, { url: METADATA }), METADATA), "project_id");
   // Any value means true.
   const skipVerify = argumentOr(cloud, args, "insecure", "OS_INSECURE") !== "";
-  const tls = { skipVerify };
+  const authority = cloud.platform.host.env("OS_CACERT");
+  const context = authority ? { ca: await readText(cloud, authority, TOLERANT) } : {};
+  const tls = { skipVerify, context };
   const { token, compute } = await logIn(cloud, args, { project, tls });
   const servers = await readPages(async (marker) => {
     const url = withQuery(`${compute}/servers/detail`, {
@@ -55,23 +61,23 @@ export const findOpenStackAddresses: FindAddresses = async (cloud, args) => {
 async function logIn(
   cloud: Cloud,
   args: Arguments,
-  { project, tls }: { readonly project: string; readonly tls: { readonly skipVerify: boolean } },
+  { project, tls }: { readonly project: string; readonly tls: TlsOptions },
 ): Promise<{ readonly token: string; readonly compute: string }> {
   const valueOf = (name: string, ...variables: readonly string[]): string =>
     argumentOr(cloud, args, name, ...variables);
+  const oldToken = valueOf("token", "OS_AUTH_TOKEN");
+  const password = valueOf("password", "OS_PASSWORD");
+  if (oldToken === "" && password === "") {
+    refuseVariables(cloud, ["OS_CLOUD", "OS_APPLICATION_CREDENTIAL_SECRET"]);
+  }
   const authUrl = valueOf("auth_url", "OS_AUTH_URL").replace(/\/+(v3\/?)?$/, "");
   if (authUrl === "") throw new Error("auth_url or OS_AUTH_URL is required");
 
-  const oldToken = valueOf("token", "OS_AUTH_TOKEN");
   const domainId = valueOf("domain_id", "OS_DOMAIN_ID", "OS_USER_DOMAIN_ID");
   const domainName = valueOf("domain_name", "OS_DOMAIN_NAME", "OS_USER_DOMAIN_NAME");
   const domain =
     domainId === "" && domainName !== "" ? { name: domainName } : { id: domainId || "default" };
-  const user = {
-    name: valueOf("user_name", "OS_USERNAME"),
-    password: valueOf("password", "OS_PASSWORD"),
-    domain,
-  };
+  const user = { name: valueOf("user_name", "OS_USERNAME"), password, domain };
   const identity =
     oldToken === ""
       ? { methods: ["password"], password: { user } }

@@ -230,7 +230,7 @@ test.each([
   ["azure tag_name=a", AZURE, "use either tag_name and tag_value, or resource_group"],
   ["os tag_key=a tag_value=b", OPENSTACK, "auth_url or OS_AUTH_URL is required"],
   [`os tag_key=a tag_value=b region=x ${LOGIN}`, OPENSTACK, "no Compute API in region x"],
-  ["k8s", KUBERNETES, "there is no kubeconfig file, and the agent is not running in a pod"],
+  ["k8s", KUBERNETES, "there is no usable kubeconfig file, and the agent is not running in a pod"],
   ["k8s host_network=maybe", KUBERNETES, "host_network must be true or false"],
 ] as const)("provider=%s fails", async (text, routes, expected) => {
   const cloud = await simCloud(routes);
@@ -281,4 +281,90 @@ test.each([
   const files = { "/kube/config": kubeconfig(user), "/kube/ca.pem": "pem", "/kube/token": "t" };
   const cloud = await simCloud(KUBERNETES, { files, env: { KUBECONFIG: "/kube/config" } });
   expect(await cloud.discover("provider=k8s")).toContain(expected);
+});
+
+const GCLOUD_FILE = "/root/.config/gcloud/application_default_credentials.json";
+/** Reading a directory fails, as does reading a file of another user. */
+const UNREADABLE = { "/root/.kube/config/x": "", [`${GCLOUD_FILE}/x`]: "" };
+
+test.each([
+  ["k8s", "unreadable", KUBERNETES, UNREADABLE],
+  ["k8s", "empty", KUBERNETES, { "/root/.kube/config": "" }],
+  ["k8s", "malformed", KUBERNETES, { "/root/.kube/config": "a: [" }],
+  ["gce tag_value=consul", "unreadable", GCE, UNREADABLE],
+  ["gce tag_value=consul", "empty", GCE, { [GCLOUD_FILE]: "" }],
+])("provider=%s skips a default file that is %s", async (text, _, routes, files) => {
+  const machine = { env: { ...IN_POD.env, HOME: "/root" }, files: { ...IN_POD.files, ...files } };
+  const cloud = await simCloud(routes, machine);
+  expect(await cloud.discover(`provider=${text}`)).toMatch(/^10.0.0.1 /);
+});
+
+const AZURE_TAG = "azure tag_name=role tag_value=consul";
+const OPENSTACK_TAG = "os tag_key=role tag_value=consul auth_url=https://keystone:5000/v3";
+
+test.each([
+  ["k8s kubeconfig=/root/.kube/config", {}, "/root/.kube/config"],
+  ["k8s kubeconfig=/kube/as", {}, '/kube/as: "as" is not supported'],
+  ["k8s kubeconfig=/kube/malformed", {}, /\/kube\/malformed: not a YAML document$/],
+  ["k8s", { KUBECONFIG: "/kube/as:/kube/other" }, "KUBECONFIG must name only one file"],
+  ["gce tag_value=consul", { GOOGLE_APPLICATION_CREDENTIALS: GCLOUD_FILE }, GCLOUD_FILE],
+  ["gce tag_value=consul", { CLOUDSDK_CONFIG: "/gcloud" }, '"external_account" are not supported'],
+  [`${AZURE_TAG} client_id=c secret_access_key=s`, {}, "needs tenant_id and client_id"],
+  [AZURE_TAG, { AZURE_CERTIFICATE_PATH: "/c" }, "AZURE_CERTIFICATE_PATH is not supported"],
+  [AZURE_TAG, { AZURE_USERNAME: "u" }, "AZURE_USERNAME is not supported"],
+  [AZURE_TAG, { AZURE_ENVIRONMENT: "AzureChinaCloud" }, "AZURE_ENVIRONMENT is not supported"],
+  [OPENSTACK_TAG, { OS_CLOUD: "prod" }, "OS_CLOUD"],
+])("provider=%s with %j uses no other identity", async (text, env, expected) => {
+  const files = {
+    ...IN_POD.files,
+    ...UNREADABLE,
+    "/kube/as": kubeconfig("{token: t, as: reader}"),
+    "/kube/malformed": "token: s3cret: [",
+    "/kube/ca.pem": "pem",
+    "/gcloud/application_default_credentials.json": '{"type":"external_account"}',
+  };
+  const routes = { ...KUBERNETES, ...GCE, ...AZURE, ...OPENSTACK };
+  const cloud = await simCloud(routes, { env: { ...IN_POD.env, ...env }, files });
+  expect(await cloud.discover(`provider=${text}`)).toMatch(expected);
+  expect(cloud.requests.filter(({ route }) => /token|pods/.test(route))).toEqual([]);
+});
+
+test("uses the workload identity of a pod in Azure, and not that of its node", async () => {
+  const env = {
+    AZURE_TENANT_ID: "tenant",
+    AZURE_CLIENT_ID: "c",
+    AZURE_FEDERATED_TOKEN_FILE: "/run/token",
+    AZURE_AUTHORITY_HOST: "https://login.microsoftonline.com/",
+  };
+  const cloud = await simCloud(AZURE, { env, files: { "/run/token": "jwt\n" } });
+  expect(await cloud.discover(`provider=${AZURE_TAG}`)).toBe("10.0.0.1 10.0.0.3");
+  expect(new URLSearchParams(cloud.requests[0]?.body).get("client_assertion")).toBe("jwt");
+});
+
+test("trusts the authority in OS_CACERT", async () => {
+  const machine = { env: { OS_CACERT: "/os/ca.pem" }, files: { "/os/ca.pem": "pem" } };
+  const cloud = await simCloud(OPENSTACK, machine);
+  await cloud.discover(`provider=os tag_key=role tag_value=consul ${LOGIN}`);
+  expect(cloud.authorities).toEqual(["pem", "pem", "pem"]);
+});
+
+test.each([
+  ["digitalocean tag_name=consul api_token=t", DIGITALOCEAN, 429],
+  ["hcloud api_token=t", HETZNER, 502],
+  ["gce tag_value=consul", GCE, 503],
+  [AZURE_TAG, AZURE, 500],
+  [`os tag_key=role tag_value=consul ${LOGIN}`, OPENSTACK, 504],
+  ["k8s", KUBERNETES, 429],
+])("provider=%s repeats each request that fails once", async (text, routes, status) => {
+  let count = 0;
+  const failing = Object.entries(routes).map(([route, content]): [string, Routes[string]] => [
+    route,
+    (request, response) => {
+      count += 1;
+      if (count % 2 === 1) response.statusCode = status;
+      return typeof content === "function" ? (content(request, response) as object) : content;
+    },
+  ]);
+  const cloud = await simCloud(Object.fromEntries(failing), IN_POD);
+  expect(await cloud.discover(`provider=${text}`)).toMatch(/^10.0.0.1/);
 });

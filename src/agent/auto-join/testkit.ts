@@ -3,6 +3,7 @@
  * URLs, in plain text.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { isIP } from "node:net";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { discover } from "./providers.ts";
 
@@ -14,6 +15,9 @@ export interface SentRequest {
   readonly body: string;
 }
 
+/** The content of a route that leaves the request unanswered. */
+export const NO_REPLY = {};
+
 /** A text, or a value that is sent as JSON. */
 type Content = string | object;
 /** The responses of the fake cloud, by route. Any other request gets the status 404. */
@@ -24,6 +28,8 @@ export type Routes = Readonly<
 export interface SimCloud {
   readonly platform: SimPlatform;
   readonly requests: readonly SentRequest[];
+  /** The certificate authorities that each TLS connection trusts, unless they are the system's. */
+  readonly authorities: readonly (string | undefined)[];
   /** Returns the addresses, separated by spaces, or the error. */
   discover(text: string): Promise<string>;
 }
@@ -45,7 +51,11 @@ export async function simCloud(
   }
   const { network } = platform;
   const connect = network.connect.bind(network);
-  network.connect = (remote, { signal }) => connect(remote, { signal });
+  const authorities: (string | undefined)[] = [];
+  network.connect = (remote, { signal, tls }) => {
+    if (tls !== undefined) authorities.push(tls.context?.ca);
+    return connect(remote, { signal });
+  };
   const requests: SentRequest[] = [];
   const server = createServer((incoming, response) => {
     const { method, url = "", headers } = incoming;
@@ -60,6 +70,7 @@ export async function simCloud(
       const known = routes[route];
       if (known === undefined) return response.writeHead(404).end("not found");
       const content = typeof known === "function" ? known(request, response) : known;
+      if (content === NO_REPLY) return response;
       // OpenStack returns tokens in this header.
       response.setHeader("x-subject-token", "subject-token");
       return response.end(typeof content === "string" ? content : JSON.stringify(content));
@@ -67,11 +78,12 @@ export async function simCloud(
   });
   const hosts = new Set(Object.keys(routes).map((route) => / ([^/]*)/.exec(route)?.[1] ?? ""));
   for (const authority of hosts) {
-    const [host = "", port] = authority.split(":");
-    const isAddress = /^[\d.]+$/.test(host);
+    const { hostname, port } = new URL(`http://${authority}`);
+    const host = hostname.replace(/[[\]]/g, "");
+    const isAddress = isIP(host) !== 0;
     const address = isAddress ? host : `10.9.0.${[...hosts].indexOf(authority) + 1}`;
     if (!isAddress) network.addName(host, address);
-    for (const listened of port === undefined ? [80, 443] : [Number(port)]) {
+    for (const listened of port === "" ? [80, 443] : [Number(port)]) {
       await network.listen({ host: address, port: listened }, (stream) => {
         server.emit("connection", stream);
       });
@@ -81,6 +93,7 @@ export async function simCloud(
   return {
     platform,
     requests,
+    authorities,
     discover: async (text) => {
       const found = discover({ platform, signal }, text).then(
         (addresses) => addresses.join(" "),

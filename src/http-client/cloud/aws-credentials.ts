@@ -1,11 +1,14 @@
 /**
- * Finds AWS credentials in the order of the AWS SDKs: arguments, environment, shared files, web
- * identity (service accounts of EKS), container (ECS and EKS Pod Identity), instance role.
+ * Finds AWS credentials in this order: arguments, environment, profile, web identity (service
+ * accounts of EKS), container (ECS and EKS Pod Identity), instance role. The first source that is
+ * configured decides. If it is incomplete or fails, a later one would be another identity.
  */
+import { messageOf } from "../../errors/index.ts";
 import type { Arguments } from "./arguments.ts";
-import type { AwsCredentials } from "./aws-signature.ts";
+import { openInstanceMetadata } from "./aws-metadata.ts";
+import { awsEndpoint, profileIn, readSharedFile, type Aws, type Section } from "./aws-settings.ts";
+import { signAwsRequest, type AwsCredentials } from "./aws-signature.ts";
 import {
-  argumentOr,
   FORM,
   formBody,
   homePath,
@@ -15,188 +18,212 @@ import {
   requestMetadata,
   requiredAt,
   textAt,
-  type Cloud,
 } from "./cloud.ts";
 import { elementsAt, parseXml, xmlText } from "./xml.ts";
 
+export interface ExpiringCredentials extends AwsCredentials {
+  /** The end of their validity, in milliseconds since 1970; Infinity if it is unknown. */
+  readonly expiresAtMs: number;
+}
+type Found = ExpiringCredentials | undefined;
+type Lookup = (name: string) => string | undefined;
+
 /**
- * Returns the first AWS credentials that one of the sources provides.
+ * Returns the credentials of the first source that is configured.
  *
- * @throws {Error} if there are none
+ * @throws {Error} if that source provides none
  */
 export async function findAwsCredentials(
-  cloud: Cloud,
+  aws: Aws,
   args: Arguments,
   region: string,
-): Promise<AwsCredentials> {
+): Promise<ExpiringCredentials> {
   return (
-    credentialsOf(
-      args.get("access_key_id"),
-      args.get("secret_access_key"),
-      args.get("session_token"),
-    ) ??
-    fromEnvironment(cloud) ??
-    (await fromSharedFile(cloud)) ??
-    (await fromWebIdentity(cloud, region)) ??
-    (await fromContainer(cloud)) ??
-    (await fromInstanceRole(cloud))
+    keysIn((name) => args.get(name), "access_key_id", "secret_access_key", "session_token") ??
+    fromEnvironment(aws) ??
+    (await fromProfile(aws, region)) ??
+    (await fromWebIdentity(aws, region)) ??
+    (await fromContainer(aws)) ??
+    (await fromInstanceRole(aws))
   );
 }
 
-function credentialsOf(
-  accessKeyId = "",
-  secretAccessKey = "",
-  sessionToken = "",
-): AwsCredentials | undefined {
-  if (accessKeyId === "" || secretAccessKey === "") return undefined;
-  return { accessKeyId, secretAccessKey, sessionToken };
+/**
+ * Returns two settings that belong together, or undefined if neither is set.
+ *
+ * @throws {Error} if only one is set
+ */
+function pairIn(get: Lookup, first: string, second: string): readonly [string, string] | undefined {
+  const [a, b] = [get(first), get(second)];
+  if (a && b) return [a, b];
+  if (!a && !b) return undefined;
+  throw new Error(`${a ? first : second} is set, but ${a ? second : first} is missing`);
 }
 
-function fromEnvironment({ platform: { host } }: Cloud): AwsCredentials | undefined {
-  return credentialsOf(
-    host.env("AWS_ACCESS_KEY_ID"),
-    host.env("AWS_SECRET_ACCESS_KEY"),
-    host.env("AWS_SESSION_TOKEN"),
-  );
+function keysIn(get: Lookup, id: string, secret: string, token: string): Found {
+  const pair = pairIn(get, id, secret);
+  if (pair === undefined) return undefined;
+  const [accessKeyId, secretAccessKey] = pair;
+  return { accessKeyId, secretAccessKey, sessionToken: get(token) ?? "", expiresAtMs: Infinity };
 }
 
-async function fromSharedFile(cloud: Cloud): Promise<AwsCredentials | undefined> {
-  const { host, disk } = cloud.platform;
-  const path = host.env("AWS_SHARED_CREDENTIALS_FILE") || homePath(cloud, ".aws/credentials");
-  const bytes = path === undefined ? undefined : await disk.read(path);
-  if (bytes === undefined) return undefined;
-  const profile = host.env("AWS_PROFILE") || "default";
-  const values = readProfile(new TextDecoder().decode(bytes), profile);
-  return credentialsOf(
-    values.get("aws_access_key_id"),
-    values.get("aws_secret_access_key"),
-    values.get("aws_session_token"),
-  );
+/** The older names of variables, which Consul accepts too. */
+const OLDER_NAMES: Readonly<Record<string, string>> = {
+  AWS_ACCESS_KEY_ID: "AWS_ACCESS_KEY",
+  AWS_SECRET_ACCESS_KEY: "AWS_SECRET_KEY",
+};
+
+function fromEnvironment({ platform: { host } }: Aws): Found {
+  const get: Lookup = (name) => host.env(name) || host.env(OLDER_NAMES[name] ?? name);
+  return keysIn(get, "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN");
 }
 
-/** Returns the values of one section of an INI file. */
-function readProfile(text: string, profile: string): ReadonlyMap<string, string> {
-  const values = new Map<string, string>();
-  let section = "";
-  for (const line of text.split("\n")) {
-    const heading = /^\s*\[\s*(.*?)\s*\]/.exec(line)?.[1];
-    const equals = line.indexOf("=");
-    if (heading !== undefined) section = heading;
-    else if (section === profile && equals > 0) {
-      values.set(line.slice(0, equals).trim(), line.slice(equals + 1).trim());
+/** The settings of a profile that need another program or a person. */
+const UNSUPPORTED = [
+  "credential_process",
+  "login_session",
+  "mfa_serial",
+  "sso_session",
+  "sso_start_url",
+];
+
+/** Returns undefined only if the user has chosen no profile, and the default has no credentials. */
+async function fromProfile(aws: Aws, region: string): Promise<Found> {
+  const { host } = aws.platform;
+  const namedPath = host.env("AWS_SHARED_CREDENTIALS_FILE");
+  const file = await readSharedFile(aws, "credentials", namedPath);
+
+  /** @param users the profiles that have led to this one through `source_profile` */
+  const resolve = async (name: string, users: readonly string[]): Promise<Found> => {
+    const profile: Section = new Map([...profileIn(aws, name), ...(file.get(name) ?? [])]);
+    const get: Lookup = (key) => profile.get(key);
+    const keys = keysIn(get, "aws_access_key_id", "aws_secret_access_key", "aws_session_token");
+    // The keys of a source profile take precedence over its role, so a profile can name itself.
+    if (keys !== undefined && (users.length > 0 || !profile.has("role_arn"))) return keys;
+
+    const fail = (problem: string) => new Error(`AWS profile "${name}": ${problem}`);
+    const unsupported = UNSUPPORTED.find((key) => profile.has(key));
+    if (unsupported !== undefined) throw fail(`${unsupported} is not supported`);
+    if (users.includes(name)) throw fail("source_profile forms a cycle");
+    const [tokenFile, source] = [get("web_identity_token_file"), get("source_profile")];
+    if (!profile.has("role_arn")) {
+      if (tokenFile ?? source) throw fail("role_arn is missing");
+      if (name === "default" && users.length === 0) return undefined;
+      // The default file was skipped if it is unreadable, which is then the better explanation.
+      const path = namedPath || homePath(aws, ".aws/credentials");
+      const reason = path && (await readText(aws, path).then(() => "", messageOf));
+      throw new Error(`AWS profile "${name}" has no credentials${reason ? `: ${reason}` : ""}`);
     }
-  }
-  return values;
+
+    if (tokenFile !== undefined) return assumeRole(aws, region, profile, { tokenFile });
+    const credentials =
+      source === undefined
+        ? (keys ?? (await CREDENTIAL_SOURCES.get(get("credential_source") ?? "")?.(aws)))
+        : await resolve(source, [...users, name]);
+    if (credentials !== undefined) return assumeRole(aws, region, profile, { credentials });
+    throw fail("role_arn needs source_profile, or a credential_source that has credentials");
+  };
+  return resolve(aws.profile, []);
 }
 
-/** Exchanges the token of a Kubernetes service account (AWS STS: `AssumeRoleWithWebIdentity`). */
-async function fromWebIdentity(cloud: Cloud, region: string): Promise<AwsCredentials | undefined> {
-  const { host } = cloud.platform;
-  const path = host.env("AWS_WEB_IDENTITY_TOKEN_FILE") ?? "";
-  const role = host.env("AWS_ROLE_ARN") ?? "";
-  if (path === "" || role === "") return undefined;
-  const body = formBody({
-    Action: "AssumeRoleWithWebIdentity",
-    Version: "2011-06-15",
-    RoleArn: role,
-    RoleSessionName: host.env("AWS_ROLE_SESSION_NAME") || "rollcall",
-    WebIdentityToken: (await readText(cloud, path)).trim(),
-  });
-  const url = `${awsEndpoint(cloud, "sts", region)}/`;
-  const response = await request(cloud, {
-    method: "POST",
-    url,
-    headers: { ...FORM, accept: ["*/*"] },
-    body,
-  });
-  const [found] = elementsAt(
-    parseXml(response.body),
-    "AssumeRoleWithWebIdentityResponse/AssumeRoleWithWebIdentityResult/Credentials",
-  );
-  const credentials =
-    found === undefined
-      ? undefined
-      : credentialsOf(
-          xmlText(found, "AccessKeyId"),
-          xmlText(found, "SecretAccessKey"),
-          xmlText(found, "SessionToken"),
-        );
-  if (credentials === undefined) throw new Error(`${url}: the response has no credentials`);
-  return credentials;
+const CREDENTIAL_SOURCES = new Map<string, (aws: Aws) => Found | Promise<Found>>([
+  ["Environment", fromEnvironment],
+  ["EcsContainer", fromContainer],
+  ["Ec2InstanceMetadata", fromInstanceRole],
+]);
+
+async function fromWebIdentity(aws: Aws, region: string): Promise<Found> {
+  const get: Lookup = (name) => aws.platform.host.env(name);
+  const pair = pairIn(get, "AWS_ROLE_ARN", "AWS_WEB_IDENTITY_TOKEN_FILE");
+  if (pair === undefined) return undefined;
+  const role = new Map([
+    ["role_arn", pair[0]],
+    ["role_session_name", get("AWS_ROLE_SESSION_NAME") ?? ""],
+  ]);
+  return assumeRole(aws, region, role, { tokenFile: pair[1] });
 }
+
+/**
+ * Exchanges other credentials or a web identity for those of a role (AWS STS: `AssumeRole`,
+ * `AssumeRoleWithWebIdentity`).
+ *
+ * @param role the settings of the role, as in a profile
+ */
+async function assumeRole(
+  aws: Aws,
+  region: string,
+  role: Section,
+  {
+    credentials,
+    tokenFile,
+  }: { readonly credentials?: AwsCredentials; readonly tokenFile?: string },
+): Promise<ExpiringCredentials> {
+  const Action = tokenFile === undefined ? "AssumeRole" : "AssumeRoleWithWebIdentity";
+  const body = formBody({
+    Action,
+    Version: "2011-06-15",
+    RoleArn: role.get("role_arn"),
+    RoleSessionName: role.get("role_session_name") || "rollcall",
+    DurationSeconds: role.get("duration_seconds"),
+    ExternalId: credentials && role.get("external_id"),
+    WebIdentityToken: tokenFile && (await readText(aws, tokenFile)).trim(),
+  });
+  const url = `${awsEndpoint(aws, "sts", region)}/`;
+  const [method, [form]] = ["POST" as const, FORM["content-type"]];
+  const headers =
+    credentials === undefined
+      ? { ...FORM, accept: ["*/*"] }
+      : await signAwsRequest(
+          aws.platform.clock,
+          { method, url, headers: { "content-type": form, accept: "*/*" }, body },
+          { region, service: "sts", credentials },
+        );
+  const response = parseXml((await request(aws, { method, url, headers, body })).body);
+
+  const [found = ""] = elementsAt(response, `${Action}Response/${Action}Result/Credentials`);
+  const get = (name: string): string => xmlText(found, name);
+  const keys = keysIn(get, "AccessKeyId", "SecretAccessKey", "SessionToken");
+  if (keys === undefined) throw new Error(`${url}: the response has no credentials`);
+  return { ...keys, expiresAtMs: parseExpiration(get("Expiration")) };
+}
+
+const parseExpiration = (text: string): number => Date.parse(text) || Infinity;
 
 const CONTAINER_HOST = "http://169.254.170.2";
 
-async function fromContainer(cloud: Cloud): Promise<AwsCredentials | undefined> {
-  const { host } = cloud.platform;
+async function fromContainer(aws: Aws): Promise<Found> {
+  const { host } = aws.platform;
   const path = host.env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
   const url = path ? CONTAINER_HOST + path : host.env("AWS_CONTAINER_CREDENTIALS_FULL_URI");
   if (!url) return undefined;
   const tokenFile = host.env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
   const token = tokenFile
-    ? (await readText(cloud, tokenFile)).trim()
+    ? (await readText(aws, tokenFile)).trim()
     : host.env("AWS_CONTAINER_AUTHORIZATION_TOKEN");
   const headers = token ? { authorization: [token] } : {};
-  return fromDocument(await requestMetadata(cloud, { url, headers }), url);
+  return fromDocument(await requestMetadata(aws, { url, headers }), url);
 }
 
-async function fromInstanceRole(cloud: Cloud): Promise<AwsCredentials> {
+async function fromInstanceRole(aws: Aws): Promise<ExpiringCredentials> {
   const path = "/latest/meta-data/iam/security-credentials/";
-  const role = (await readInstanceMetadata(cloud, path)).trim();
-  if (role === "") throw new Error("there are no credentials, and the instance has no role");
-  return fromDocument(await readInstanceMetadata(cloud, path + role), path);
+  try {
+    const read = await openInstanceMetadata(aws);
+    const role = (await read(path)).trim();
+    if (role === "") throw new Error("the instance has no role");
+    return fromDocument(await read(path + role), path);
+  } catch (cause) {
+    const problem =
+      "no AWS credentials in the environment, a readable profile or the instance role";
+    throw new Error(`${problem}: ${messageOf(cause)}`, { cause });
+  }
 }
 
-function fromDocument(text: string, source: string): AwsCredentials {
+function fromDocument(text: string, source: string): ExpiringCredentials {
   const document = parseJson(text, source);
   return {
     accessKeyId: requiredAt(document, "AccessKeyId"),
     secretAccessKey: requiredAt(document, "SecretAccessKey"),
     sessionToken: textAt(document, "Token"),
+    expiresAtMs: parseExpiration(textAt(document, "Expiration")),
   };
-}
-
-/** Reads the metadata of an EC2 instance (IMDSv2). */
-async function readInstanceMetadata(cloud: Cloud, path: string): Promise<string> {
-  const base =
-    cloud.platform.host.env("AWS_EC2_METADATA_SERVICE_ENDPOINT") || "http://169.254.169.254";
-  const origin = base.replace(/\/$/, "");
-  const token = await requestMetadata(cloud, {
-    method: "PUT",
-    url: `${origin}/latest/api/token`,
-    headers: { "x-aws-ec2-metadata-token-ttl-seconds": ["60"] },
-  });
-  const headers = { "x-aws-ec2-metadata-token": [token.trim()] };
-  return requestMetadata(cloud, { url: origin + path, headers });
-}
-
-/** Returns the configured region, or the region of this ECS task or EC2 instance. */
-export async function findAwsRegion(cloud: Cloud, args: Arguments): Promise<string> {
-  const configured = argumentOr(cloud, args, "region", "AWS_REGION", "AWS_DEFAULT_REGION");
-  if (configured !== "") return configured;
-  const taskUrl = cloud.platform.host.env("ECS_CONTAINER_METADATA_URI_V4");
-  if (taskUrl) {
-    const url = `${taskUrl}/task`;
-    const task = parseJson(await requestMetadata(cloud, { url }), url);
-    // The ARN has the form arn:aws:ecs:eu-west-1:000000000000:task/cluster/id.
-    const [, , , region = ""] = requiredAt(task, "TaskARN").split(":");
-    return region;
-  }
-  const path = "/latest/dynamic/instance-identity/document";
-  return requiredAt(parseJson(await readInstanceMetadata(cloud, path), path), "region");
-}
-
-/**
- * Returns the URL of an API without a final slash: that of an environment variable, or the public
- * one of the region.
- */
-export function awsEndpoint(
-  { platform: { host } }: Cloud,
-  service: "ec2" | "ecs" | "s3" | "sts",
-  region: string,
-): string {
-  const configured =
-    host.env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || host.env("AWS_ENDPOINT_URL");
-  const domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
-  return (configured || `https://${service}.${region}.${domain}`).replace(/\/$/, "");
 }

@@ -9,12 +9,16 @@ import {
   type TextRequest,
   type TextResponse,
 } from "../index.ts";
-import type { Platform } from "../../platform/index.ts";
+import { messageOf } from "../../errors/index.ts";
+import { readOptionalText, readUserText } from "../../limits/index.ts";
+import type { Platform, TlsOptions } from "../../platform/index.ts";
 import type { Arguments } from "./arguments.ts";
+import { CloudError, responseError, withRetries, type Retrier } from "./retries.ts";
 
-export interface Cloud {
+export interface Cloud extends Retrier {
   readonly platform: Pick<Platform, "clock" | "random" | "network" | "host" | "disk">;
-  readonly signal: AbortSignal;
+  /** The default for all requests. */
+  readonly tls?: TlsOptions;
 }
 
 /**
@@ -29,48 +33,62 @@ export type CloudRequest = Omit<TextRequest, "signal" | "method"> &
 
 const API_LIMITS = { timeoutMs: 15_000, bodyMaxBytes: 16 * 1024 * 1024 };
 /** The metadata service is on the same machine. Elsewhere, nothing responds at its address. */
-const METADATA_LIMITS = { timeoutMs: 3000, bodyMaxBytes: 64 * 1024 };
+const METADATA_TIMEOUT_MS = 3000;
+const METADATA_MAX_BYTES = 64 * 1024;
 const ERROR_MAX_CHARS = 300;
 
 /**
- * Sends a request to a provider's API, and returns the response as text.
+ * Sends a request to a provider's API, repeats it after temporary failures, and returns the
+ * response as text.
  *
- * @throws {Error} unless the status is 2xx, with the status and the beginning of the body
+ * @throws {CloudError} unless the status is 2xx, with the status and the beginning of the body
  */
 export async function request(
   cloud: Cloud,
   options: CloudRequest,
   limits: FetchLimits = API_LIMITS,
 ): Promise<TextResponse> {
-  const response = await requestBytes(cloud, options, limits);
+  const response = await withRetries(cloud, limits.timeoutMs, () =>
+    requestOnce(cloud, options, limits),
+  );
   return { ...response, body: new TextDecoder().decode(response.body) };
 }
 
 /**
- * Sends a request to a provider's API, and returns the response as bytes.
+ * Makes one attempt for `withRetries`, and returns the response as bytes.
  *
- * @throws {Error} as `request`
+ * @throws {CloudError} as `request`
  */
-export async function requestBytes(
-  { platform, signal }: Cloud,
+export async function requestOnce(
+  { platform, signal, tls = {} }: Cloud,
   { method = "GET", ...rest }: CloudRequest,
   limits: FetchLimits,
 ): Promise<BytesResponse> {
-  const response = await fetchBytes(platform, { method, ...rest, signal }, limits);
+  const response = await fetchBytes(platform, { method, tls, ...rest, signal }, limits).catch(
+    (error: unknown) => {
+      throw new CloudError(messageOf(error), { isTemporary: true });
+    },
+  );
   const { statusCode, statusText, body } = response;
   if (statusCode >= 200 && statusCode < 300) return response;
   const { origin, pathname } = new URL(rest.url);
-  const text = new TextDecoder().decode(body).replace(/\s+/g, " ").trim().slice(0, ERROR_MAX_CHARS);
-  const reason = text === "" ? "" : `: ${text}`;
-  throw new Error(`${method} ${origin}${pathname}: ${statusCode} ${statusText}${reason}`);
+  const text = new TextDecoder().decode(body).replace(/\s+/g, " ").trim();
+  const reason = text === "" ? "" : `: ${text.slice(0, ERROR_MAX_CHARS)}`;
+  const message = `${method} ${origin}${pathname}: ${statusCode} ${statusText}${reason}`;
+  throw responseError(message, statusCode, text);
 }
 
 /**
  * Sends a request to the metadata service of the machine, which must not see a proxy: its responses
  * contain credentials.
  */
-export async function requestMetadata(cloud: Cloud, options: CloudRequest): Promise<string> {
-  const { body } = await request(cloud, { ...options, ignoresProxy: true }, METADATA_LIMITS);
+export async function requestMetadata(
+  cloud: Cloud,
+  options: CloudRequest,
+  timeoutMs = METADATA_TIMEOUT_MS,
+): Promise<string> {
+  const limits = { timeoutMs, bodyMaxBytes: METADATA_MAX_BYTES };
+  const { body } = await request(cloud, { ...options, ignoresProxy: true }, limits);
   return body;
 }
 
@@ -101,13 +119,14 @@ export const bearer = (token: string): HeaderLists => ({
 });
 
 /** Appends query parameters to a URL, and omits the empty ones. */
-export function withQuery(url: string, parameters: Readonly<Record<string, string>>): string {
-  const given = Object.entries(parameters).filter(([, value]) => value !== "");
-  return `${url}?${formBody(Object.fromEntries(given))}`;
-}
+export const withQuery = (url: string, parameters: Readonly<Record<string, string>>): string =>
+  `${url}?${formBody(parameters)}`;
 
-export const formBody = (fields: Readonly<Record<string, string>>): string =>
-  new URLSearchParams(fields).toString();
+/** Encodes the fields of a form, and omits the empty ones. */
+export const formBody = (fields: Readonly<Record<string, string | undefined>>): string =>
+  new URLSearchParams(
+    Object.entries(fields).filter((field): field is [string, string] => Boolean(field[1])),
+  ).toString();
 
 export const FORM = { "content-type": ["application/x-www-form-urlencoded"] } as const;
 
@@ -185,14 +204,35 @@ export function argumentOr(
 }
 
 /**
+ * Throws if one of these environment variables is set. Ignoring a variable that selects an identity
+ * would make the agent use another one.
+ */
+export function refuseVariables({ platform: { host } }: Cloud, names: readonly string[]): void {
+  const name = names.find((variable) => host.env(variable));
+  if (name !== undefined) throw new Error(`${name} is not supported`);
+}
+
+/** The options for files in ASCII, whose comments can be in any code page. */
+export const TOLERANT = { toleratesInvalidBytes: true };
+
+/**
  * Reads a text file, such as one with credentials.
  *
  * @throws {Error} if the file cannot be read
  */
-export async function readText({ platform }: Cloud, path: string): Promise<string> {
-  const bytes = await platform.disk.read(path);
-  if (bytes === undefined) throw new Error(`open ${path}: no such file or directory`);
-  return new TextDecoder().decode(bytes);
+export const readText = ({ platform }: Cloud, path: string, options = {}): Promise<string> =>
+  readUserText(platform.disk, path, options);
+
+/**
+ * Reads a file that the user has not named. Returns undefined if it is missing or unreadable, as in
+ * another user's home directory, so that the search continues with the next source.
+ */
+export async function readDefaultFile(
+  { platform }: Cloud,
+  path: string | undefined,
+): Promise<string | undefined> {
+  if (path === undefined) return undefined;
+  return readOptionalText(platform.disk, path, TOLERANT).catch(() => undefined);
 }
 
 /** Returns a path in the home directory of the agent's user; undefined if it has none. */

@@ -5,6 +5,7 @@ import {
   formBody,
   homePath,
   parseJson,
+  readDefaultFile,
   readText,
   requestJson,
   requestMetadata,
@@ -20,16 +21,12 @@ const TOKEN_URL = "https://oauth2.googleapis.com/token";
  * of gcloud, or for the service account of the instance.
  */
 export async function findGoogleToken(cloud: Cloud, scope: string, file = ""): Promise<string> {
-  const { host, disk } = cloud.platform;
-  const configured = file || host.env("GOOGLE_APPLICATION_CREDENTIALS");
-  const path = configured || homePath(cloud, ".config/gcloud/application_default_credentials.json");
-  if (path !== undefined && (configured || (await disk.read(path)) !== undefined)) {
-    const grant = grantFor(
-      parseJson(await readText(cloud, path), path),
-      scope,
-      cloud.platform.clock.wallMs(),
-    );
-    const body = formBody(grant);
+  const path = file || cloud.platform.host.env("GOOGLE_APPLICATION_CREDENTIALS");
+  const credentials = path
+    ? parseJson(await readText(cloud, path), path)
+    : await readGcloudCredentials(cloud);
+  if (credentials !== undefined) {
+    const body = formBody(grantFor(credentials, scope, cloud.platform.clock.wallMs()));
     const options = { method: "POST", url: TOKEN_URL, headers: FORM, body } as const;
     return requiredAt(await requestJson(cloud, options), "access_token");
   }
@@ -37,11 +34,29 @@ export async function findGoogleToken(cloud: Cloud, scope: string, file = ""): P
   return requiredAt(parseJson(text, "token of the instance"), "access_token");
 }
 
+/** Returns undefined unless the default file of gcloud is a readable JSON document. */
+async function readGcloudCredentials(cloud: Cloud): Promise<unknown> {
+  const { host } = cloud.platform;
+  const usual =
+    host.os === "windows" ? `${host.env("APPDATA")}/gcloud` : homePath(cloud, ".config/gcloud");
+  const directory = host.env("CLOUDSDK_CONFIG") || usual;
+  const path = directory && `${directory}/application_default_credentials.json`;
+  try {
+    return JSON.parse((await readDefaultFile(cloud, path)) ?? "");
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * Returns the request for an access token: of a service account with a signed assertion (RFC 7523),
  * or of a gcloud user.
  */
 function grantFor(credentials: unknown, scope: string, wallMs: number): Record<string, string> {
+  const universe = textAt(credentials, "universe_domain");
+  if (universe !== "" && universe !== "googleapis.com") {
+    throw new Error(`credentials with the universe_domain ${universe} are not supported`);
+  }
   const type = textAt(credentials, "type");
   if (type === "authorized_user") {
     return {

@@ -3,7 +3,18 @@
  * in a bucket and logins to Vault load this module at their first use.
  */
 export { parseArguments, type Arguments } from "./arguments.ts";
-export { awsEndpoint, findAwsCredentials, findAwsRegion } from "./aws-credentials.ts";
+export { AwsCredentialCache } from "./aws-credential-cache.ts";
+export { findAwsCredentials } from "./aws-credentials.ts";
+export { findOwnAwsRegion } from "./aws-metadata.ts";
+export {
+  awsEndpoint,
+  configuredEndpoint,
+  isAwsSettingOn,
+  openAws,
+  profileIn,
+  regionOfEnvironment,
+  type Aws,
+} from "./aws-settings.ts";
 export { signAwsRequest, type AwsCredentials } from "./aws-signature.ts";
 export {
   argumentOr,
@@ -14,18 +25,22 @@ export {
   homePath,
   listAt,
   parseJson,
+  readDefaultFile,
   readPages,
   readText,
+  refuseVariables,
   request,
-  requestBytes,
   requestJson,
   requestMetadata,
+  requestOnce,
   requiredAt,
   textAt,
+  TOLERANT,
   valueAt,
   withQuery,
   type Cloud,
   type FindAddresses,
 } from "./cloud.ts";
 export { findGoogleToken, readGceMetadata } from "./gce-credentials.ts";
+export { CloudError, responseError, withRetries } from "./retries.ts";
 export { elementsAt, parseXml, xmlText, xmlTexts, type XmlElement } from "./xml.ts";

@@ -3,8 +3,6 @@
  *
  * @module-tag ci
  */
-import { createHash } from "node:crypto";
-import { createServer } from "node:http";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
@@ -15,7 +13,7 @@ import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { BackupSchedule, type BackupScheduleOptions } from "./backup-schedule.ts";
 import { decryptBackup } from "./decrypt-backup.ts";
 import { scanBackup } from "./scan-backup.ts";
-import { archiveOf } from "./testkit.ts";
+import { archiveOf, BUCKET, s3Error, standInForS3, type Fault } from "./testkit.ts";
 
 const MINUTE_MS = 60_000;
 const DIRECTORY = "/backups";
@@ -149,7 +147,7 @@ test("a backup that is damaged while it is written is noticed, deleted and repea
   await eventually(platform, () => schedule.status.LastError !== "", true);
   expect(await filesOn(platform)).toEqual([]);
   expect(schedule.status).toMatchObject({ Healthy: false, Newest: "" });
-  expect(schedule.status.LastError).toMatch(/^cannot verify the new backup dc1-.*: failed to /);
+  expect(schedule.status.LastError).toMatch(/^the new backup dc1-.* is damaged: failed to /);
   expect(schedule.gauges).toMatchObject([
     { name: "backup.interval" },
     { name: "backup.failed", value: 1 },
@@ -160,7 +158,7 @@ test("a backup that is damaged while it is written is noticed, deleted and repea
   expect(await filesOn(platform)).toEqual(["102-aaaaaaaa.snap"]);
 });
 
-test("a backup that was stored although its write failed does not count as verified", async () => {
+test("a backup that was stored although its write failed is kept, and counts once it is verified", async () => {
   const platform = simPlatform({ seed: 1 });
   const { disk } = platform;
   const rename = disk.rename.bind(disk);
@@ -172,9 +170,10 @@ test("a backup that was stored although its write failed does not count as verif
   const schedule = scheduleOn(platform);
   using _leading = schedule.start();
   await eventually(platform, () => schedule.status.LastError, "the reply was lost");
+  expect(schedule.status).toMatchObject({ Healthy: false, Newest: "" });
   await platform.clock.run(5 * MINUTE_MS);
   await eventually(platform, () => schedule.status.Healthy, true);
-  expect(await filesOn(platform)).toEqual(["102-aaaaaaaa.snap"]);
+  expect(await filesOn(platform)).toEqual(["101-aaaaaaaa.snap"]);
 });
 
 test("a new leader replaces a damaged backup that its predecessor could not verify", async () => {
@@ -236,79 +235,6 @@ test("writes nothing to a directory that all users can access", async () => {
   expect(await filesOn(platform)).toEqual([]);
 });
 
-const BUCKET = "s3://bucket/prod?endpoint=http://127.0.51.9:9000";
-
-/**
- * Stores objects as S3 does. Refuses requests without a signature, and bodies with another digest.
- */
-async function standInForS3(platform: SimPlatform) {
-  platform.host.setEnv("AWS_ACCESS_KEY_ID", "key");
-  platform.host.setEnv("AWS_SECRET_ACCESS_KEY", "secret");
-  const objects = new Map<string, Buffer>();
-  /** The parts of the current multipart upload, by their ETag. */
-  const parts = new Map<string, Buffer>();
-  const bucket = { objects, parts, failsToJoin: false };
-  const server = createServer((request, response) => {
-    const chunks: Buffer[] = [];
-    request.on("data", (chunk: Buffer) => chunks.push(chunk));
-    request.on("end", () => {
-      const body = Buffer.concat(chunks);
-      const { pathname, searchParams } = new URL(request.url ?? "", "http://s3");
-      const { authorization = "", range = "" } = request.headers;
-      const sha256 = createHash("sha256").update(body).digest("hex");
-      const isSigned = /^AWS4-HMAC-SHA256 Credential=key\/\d+\/us-east-1\/s3\//.test(authorization);
-      if (!isSigned || request.headers["x-amz-content-sha256"] !== sha256) {
-        response.writeHead(403).end("<Error><Code>SignatureDoesNotMatch</Code></Error>");
-        return;
-      }
-      if (searchParams.has("uploads")) {
-        const root = "InitiateMultipartUploadResult";
-        return void response.end(`<${root}><UploadId>a+b</UploadId></${root}>`);
-      }
-      if (searchParams.get("uploadId") === "a+b") {
-        if (request.method === "PUT") {
-          parts.set(`"${sha256}"`, body);
-          return void response.setHeader("ETag", `"${sha256}"`).end();
-        }
-        if (request.method === "POST") {
-          if (bucket.failsToJoin) {
-            return void response.end("<Error><Code>InternalError</Code></Error>");
-          }
-          const tags = body.toString().match(/"\w+"/g) ?? [];
-          objects.set(pathname, Buffer.concat(tags.flatMap((tag) => parts.get(tag) ?? [])));
-        }
-        parts.clear();
-        return void response.end("<CompleteMultipartUploadResult/>");
-      }
-      if (request.method === "PUT") objects.set(pathname, body);
-      if (request.method === "DELETE") objects.delete(pathname);
-      if (request.method !== "GET") return void response.end();
-      if (pathname !== "/bucket") {
-        const [, from, to] = /^bytes=(\d+)-(\d+)$/.exec(range) ?? [];
-        return void response
-          .writeHead(206)
-          .end(objects.get(pathname)?.subarray(Number(from), Number(to) + 1));
-      }
-      // Pages of one object.
-      const prefix = `/bucket/${searchParams.get("prefix")}`;
-      const found = [...objects].filter(([key]) => key.startsWith(prefix));
-      const at = Number(searchParams.get("continuation-token") ?? "0");
-      const contents = found.slice(at, at + 1).map(([key, { length }]) => {
-        return `<Contents><Key>${key.slice("/bucket/".length)}</Key><Size>${length}</Size></Contents>`;
-      });
-      const next =
-        at + 1 < found.length ? `<NextContinuationToken>${at + 1}</NextContinuationToken>` : "";
-      response.end(
-        `<?xml version="1.0"?><ListBucketResult>${contents.join("")}${next}</ListBucketResult>`,
-      );
-    });
-  });
-  await platform.network.listen({ host: "127.0.51.9", port: 9000 }, (stream) => {
-    server.emit("connection", stream);
-  });
-  return bucket;
-}
-
 test("stores backups in a bucket, and deletes old ones there", async () => {
   const platform = simPlatform({ seed: 1 });
   const { objects } = await standInForS3(platform);
@@ -328,7 +254,7 @@ test("stores backups in a bucket, and deletes old ones there", async () => {
 
 test.each([
   ["succeeds", 1, ""],
-  ["fails with the status 200", 0, "http://127.0.51.9:9000: InternalError"],
+  ["fails with the status 200", 0, expect.stringContaining("InternalError") as string],
   ["outlasts the leadership", 0, ""],
 ])(
   "uploads a large backup while it is encoded, and leaves no parts if that %s",
@@ -348,6 +274,55 @@ test.each([
     expect([bucket.parts.size, bucket.objects.size]).toEqual([0, count]);
   },
 );
+
+test.each([
+  ["503 SlowDown", s3Error(503, "SlowDown")],
+  ["wrong bytes", ((response, stored) => response.end(stored?.toReversed())) satisfies Fault],
+])("keeps a new backup if one read returns %s", async (_, fault) => {
+  const platform = simPlatform({ seed: 1 });
+  const bucket = await standInForS3(platform);
+  const faults = [fault];
+  bucket.faultFor = ({ headers }) => (headers.range === undefined ? undefined : faults.pop());
+  const schedule = scheduleOn(platform, { location: BUCKET });
+  using _leading = schedule.start();
+  await eventually(platform, () => schedule.firstRound.aborted, true);
+  expect(schedule.status).toMatchObject({ Healthy: true, Index: 101, LastError: "" });
+  expect([faults.length, bucket.objects.size]).toEqual([0, 1]);
+});
+
+test("keeps backups that it cannot read, and makes only one in each interval", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const bucket = await standInForS3(platform);
+  bucket.faultFor = ({ headers }) =>
+    headers.range === undefined ? undefined : s3Error(403, "AccessDenied");
+  const schedule = scheduleOn(platform, { location: BUCKET });
+  using _leading = schedule.start();
+  await eventually(platform, () => schedule.firstRound.aborted, true);
+  expect(bucket.objects.size).toBe(1);
+  await platform.clock.run(65 * MINUTE_MS);
+  await eventually(platform, () => bucket.objects.size, 2);
+  await platform.clock.run(25 * MINUTE_MS);
+  expect(schedule.status).toMatchObject({ Healthy: false, Newest: "" });
+  expect(schedule.status.LastError).toMatch(/^cannot read the new backup dc1-.*AccessDenied/);
+
+  bucket.faultFor = () => undefined;
+  await platform.clock.run(5 * MINUTE_MS);
+  await eventually(platform, () => schedule.status.Healthy, true);
+  expect([schedule.status.Index, bucket.objects.size]).toEqual([102, 2]);
+});
+
+test("keeps a new backup in a directory if the disk fails to read it", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const { disk } = platform;
+  const open = disk.open.bind(disk);
+  disk.open = (path, options) =>
+    options?.isReadOnly ? Promise.reject(new Error("stale file handle")) : open(path, options);
+  const schedule = scheduleOn(platform);
+  using _leading = schedule.start();
+  await eventually(platform, () => schedule.firstRound.aborted, true);
+  expect(await filesOn(platform)).toEqual(["101-aaaaaaaa.snap"]);
+  expect(schedule.status.LastError).toMatch(/^cannot read the new backup .*: stale file handle$/);
+});
 
 test("makes a backup that became due while the machine was suspended", async () => {
   const platform = simPlatform({ seed: 1 });

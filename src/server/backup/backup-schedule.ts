@@ -8,6 +8,9 @@
  * cluster makes its own backups although its datacenter has the name of another one, and both use
  * the same bucket.
  *
+ * A new backup is deleted only if its content is damaged. If it cannot be read, it stays, and the
+ * server repeats the read instead of the upload, so that the storage does not fill up.
+ *
  * A backup from before a restore does not count, so a server saves the restored data at once.
  *
  * With keys, an archive is encrypted before it reaches the storage. A server that cannot open the
@@ -63,8 +66,10 @@ export interface BackupScheduleOptions extends BackupKeys {
 export class BackupSchedule {
   readonly #options: BackupScheduleOptions;
   readonly #cipher: BackupCipher;
-  /** Backups that could not be verified. They may still be in the storage. */
-  readonly #unverified = new Set<string>();
+  /** Backups whose content is damaged. They may still be in the storage. */
+  readonly #damaged = new Set<string>();
+  /** The last backup that this process has written, until it has been read back. */
+  #unread: BackupName | undefined;
   /** The newest backup that this process has verified. */
   #newest: BackupName | undefined;
   #lastError = "";
@@ -168,8 +173,14 @@ export class BackupSchedule {
       (backup) =>
         backup.datacenter === datacenter &&
         servers.has(backup.server) &&
-        !this.#unverified.has(backup.text),
+        !this.#damaged.has(backup.text),
     );
+    const unread = stored.find(({ text }) => text === this.#unread?.text);
+    const isUnreadRecent = untilNextMs(unread, { wallMs: platform.clock.wallMs(), intervalMs }) > 0;
+    if (unread !== undefined && isUnreadRecent && !this.#hasReplacedData(unread)) {
+      await this.#readBack(storage, unread, signal);
+    }
+
     const newest = newestBackup(stored);
     let delayMs = 0;
     if (newest === undefined || (await this.#isIntact(storage, newest, signal))) {
@@ -179,8 +190,7 @@ export class BackupSchedule {
 
     const lacksEncryption = isEncrypting && newest?.isEncrypted === false;
     if (delayMs === 0 || lacksEncryption || this.#hasReplacedData(newest)) {
-      this.#newest = await this.#backUp(storage, signal);
-      stored.push(this.#newest);
+      stored.push(await this.#backUp(storage, signal));
       delayMs = intervalMs;
     }
 
@@ -195,7 +205,8 @@ export class BackupSchedule {
 
   /**
    * Verifies a backup that this server has found, because its writer may have stopped before its
-   * own verification. The backup is never deleted here, since only the read may have failed.
+   * own verification. The backup is never deleted here, since another version may be able to load
+   * it.
    */
   async #isIntact(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<boolean> {
     if (name.text === this.#newest?.text) return true;
@@ -204,8 +215,8 @@ export class BackupSchedule {
       return true;
     } catch (error) {
       signal.throwIfAborted();
-      // A backup for other keys is not damaged, so it expires like any other.
-      if (!(error instanceof NoAgeKeyError)) this.#unverified.add(name.text);
+      // A backup that is unreadable or for other keys expires like any other.
+      if (error instanceof DamagedBackupError) this.#damaged.add(name.text);
       const fields = { name: name.text, error: messageOf(error) };
       this.#options.logger.warn("cannot verify the newest backup; making another one", fields);
       return false;
@@ -215,56 +226,91 @@ export class BackupSchedule {
   /**
    * Returns the size of a backup in bytes.
    *
-   * @throws {Error} if it is unreadable or damaged
+   * @throws {DamagedBackupError} if the storage has returned content that is invalid
+   * @throws {Error} if the storage fails, or no key opens the backup
    */
   async #verify(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<number> {
     let sizeBytes = 0;
-    const slices = untilStopped(storage.read(name), signal, (bytes) => (sizeBytes += bytes));
-    const index = await scanBackup(this.#cipher.decrypt(slices), this.#options.platform);
-    if (index !== name.index) throw refused(`it has index ${index}, not ${name.index}`);
-    return sizeBytes;
+    let readError: Error | undefined;
+    async function* read(): AsyncGenerator<Uint8Array, void> {
+      // A decoder can throw its own error into this generator, at the `yield`.
+      let isReading = true;
+      try {
+        for await (const slice of untilStopped(storage.read(name), signal)) {
+          sizeBytes += slice.length;
+          isReading = false;
+          yield slice;
+          isReading = true;
+        }
+      } catch (error) {
+        if (isReading) readError = refused(messageOf(error));
+        throw error;
+      }
+    }
+
+    try {
+      const index = await scanBackup(this.#cipher.decrypt(read()), this.#options.platform);
+      if (index !== name.index) throw refused(`it has index ${index}, not ${name.index}`);
+      return sizeBytes;
+    } catch (error) {
+      if (error instanceof NoAgeKeyError) throw error;
+      throw readError ?? new DamagedBackupError(messageOf(error));
+    }
   }
 
   /**
-   * Stores a backup of the current state, and reads it back to verify it.
+   * Stores a backup of the current state, and reads it back.
    *
-   * @throws {Error} if the backup cannot be written or read, or is damaged; it is deleted then
+   * @throws {Error} if the backup cannot be written, or as `#readBack`
    */
   async #backUp(storage: BackupStorage, signal: AbortSignal): Promise<BackupName> {
-    const { platform, logger, datacenter, ownId, capture } = this.#options;
+    const { platform, datacenter, ownId, capture } = this.#options;
     const { index, archive } = capture();
     const [wallMs, server] = [platform.clock.wallMs(), serverTag(ownId)];
     const isEncrypted = this.#cipher.isEncrypting;
     const name = backupName({ datacenter, wallMs, index, server, isEncrypted });
 
-    let sizeBytes: number;
-    let isWritten = false;
-    try {
-      // A write that fails can still have stored the backup, for example if only its reply was
-      // lost.
-      await storage.write(name, untilStopped(this.#cipher.encrypt(archive), signal));
-      isWritten = true;
-      sizeBytes = await this.#verify(storage, name, signal);
-    } catch (error) {
-      signal.throwIfAborted();
-      this.#unverified.add(name.text);
-      await storage.remove(name).catch(() => undefined);
-      if (!isWritten) throw error;
-      throw refused(`cannot verify the new backup ${name.text}: ${messageOf(error)}`);
-    }
-    logger.info("saved and verified a backup", { name: name.text, bytes: sizeBytes });
+    // A write that fails can still have stored the backup, for example if only its reply was lost.
+    this.#unread = name;
+    await storage.write(name, untilStopped(this.#cipher.encrypt(archive), signal));
+    await this.#readBack(storage, name, signal);
     return name;
   }
+
+  /**
+   * Verifies a backup that this process has written, which then counts as the newest.
+   *
+   * @throws {Error} if it cannot be read, or is damaged; only a damaged one is deleted
+   */
+  async #readBack(storage: BackupStorage, name: BackupName, signal: AbortSignal): Promise<void> {
+    try {
+      // The bytes may have been damaged only on their way back, so a second read decides.
+      const bytes = await this.#verify(storage, name, signal).catch((error: unknown) => {
+        if (error instanceof DamagedBackupError) return this.#verify(storage, name, signal);
+        throw error;
+      });
+      [this.#newest, this.#unread] = [name, undefined];
+      this.#options.logger.info("saved and verified a backup", { name: name.text, bytes });
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof DamagedBackupError)) {
+        throw refused(`cannot read the new backup ${name.text}: ${messageOf(error)}`);
+      }
+      this.#damaged.add(name.text);
+      await storage.remove(name).catch(() => undefined);
+      throw refused(`the new backup ${name.text} is damaged: ${error.message}`);
+    }
+  }
 }
+
+class DamagedBackupError extends Error {}
 
 async function* untilStopped(
   slices: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
-  count?: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
   for await (const slice of slices) {
     signal.throwIfAborted();
-    count?.(slice.length);
     yield slice;
   }
 }

@@ -6,6 +6,7 @@ import {
   awsEndpoint,
   findAwsCredentials,
   findGoogleToken,
+  openAws,
   parseJson,
   readGceMetadata,
   requestJson,
@@ -42,9 +43,12 @@ const base64 = (text: string): string => Buffer.from(text).toString("base64");
  */
 export async function awsLogin(params: Params, { platform, signal }: Cloud): Promise<object> {
   const { role, header_value } = params;
-  const env = (name: string): string | undefined =>
+  const read = (name: string): string | undefined =>
     params[AWS_VARIABLES[name] ?? ""] ?? platform.host.env(name);
-  const cloud = { platform: { ...platform, host: { ...platform.host, env } }, signal };
+  const env = (name: string): string | undefined =>
+    name === "AWS_ROLE_ARN" && !read("AWS_WEB_IDENTITY_TOKEN_FILE") ? undefined : read(name);
+  const host = { ...platform.host, env };
+  const cloud = await openAws({ platform: { ...platform, host }, signal });
   const region = env("AWS_REGION") || env("AWS_DEFAULT_REGION") || "us-east-1";
   const {
     access_key: access_key_id = "",

@@ -98,7 +98,8 @@ describe("EC2", () => {
   test("three servers form a cluster, although the API fails at first", async () => {
     const api = `http://${await listen(createServer(respond))}`;
     const entry = `provider=aws tag_key=role tag_value=consul endpoint=${api}`;
-    const log = await formCluster(addresses, entry, { AWS_EC2_METADATA_SERVICE_ENDPOINT: api });
+    const env = { AWS_EC2_METADATA_SERVICE_ENDPOINT: api, AWS_MAX_ATTEMPTS: "1" };
+    const log = await formCluster(addresses, entry, env);
     expect(log).toContain("Cannot discover address: error=");
     expect(log).toMatch(
       /discover-aws: POST http:\S+: 503 Service Unavailable: .*RequestLimitExceeded/,

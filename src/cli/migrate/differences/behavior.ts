@@ -573,6 +573,15 @@ export const AGENTS: Rows = {
         ) ?? [NO_CONFIG],
     ],
   },
+  "cloud-credentials": {
+    subject: "Cloud credentials that are incomplete or of an unsupported kind",
+    consul:
+      "Auto-join skips a missing AWS profile, half of a key pair or a kubeconfig file that it can't load, and uses the machine's identity. It ignores `~/.aws/config`",
+    rollcall:
+      "Rollcall reads [`~/.aws/config`](../reference/aws-settings.md) too. If you have chosen an identity that it [can't use](../reference/cloud-providers.md), it reports an error that names the setting",
+    reason: "An agent must not act with an identity that you didn't choose",
+    noDetector: "It depends on each agent's environment and home directory",
+  },
   dogstatsd: {
     subject: "`telemetry.dogstatsd_addr` with `unix://`",
     consul: "The agent sends its metrics to the Unix socket",

@@ -99,21 +99,26 @@ const COLLECT_RARELY = `
     process.stdout.write(percent + " ");
   }
 
-  const kept = Array.from({ length: 100 }, () => Array(6000).fill(0));
+  const kept = Array.from({ length: 200 }, () => Array(6000).fill(0));
+  function collect() {
+    kept.length -= 100;
+    gc();
+  }
   gc();
   gc();
   printAfter(50);
   printAfter(20);
-  kept.length = 0;
-  gc();
+  collect();
+  printAfter(10);
   printAfter(50);
-  printAfter(20);
+  collect();
+  printAfter(1);
 `;
 
-test("a heap may grow less once it has gone a minute without a full collection", async () => {
+test("a heap may grow less after a calm minute, and a full collection costs half of one", async () => {
   const flags = ["--expose-gc", "--single-threaded-gc"];
   const { stdout, stderr } = await run([AGENT_NODE, ...flags, "-e", COLLECT_RARELY, MODULE]);
-  expect({ stdout, stderr }).toEqual({ stdout: "60 10 60 10 ", stderr: "" });
+  expect({ stdout, stderr }).toEqual({ stdout: "60 10 60 10 10 ", stderr: "" });
 });
 
 /** Drops 300 buffers of 1 MiB in a container of 256 MiB, and prints the largest total in MiB. */

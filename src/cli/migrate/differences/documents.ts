@@ -86,6 +86,44 @@ export const DOCUMENTS: Rows = {
     reason: "A service without its check always looks healthy",
     noDetector: BY_FILES,
   },
+  "file-encodings": {
+    subject: "A text file that isn't UTF-8",
+    consul: "Invalid bytes in JSON become `U+FFFD`, and a byte order mark is usually an error",
+    rollcall:
+      "UTF-8 and UTF-16 files with a byte order mark are accepted. Other invalid bytes are rejected, except in the comments of a PEM file",
+    reason: "A name must not be stored garbled",
+    detectedBy: "config-errors",
+  },
+  "large-files": {
+    subject: "A configuration file or a command's input is very large",
+    consul: "The file is read, whatever its size",
+    rollcall:
+      "A file over the `file_size` or `import_size` [limit](../reference/limits.md) is rejected",
+    reason: "Passing the wrong file must not exhaust the machine's memory",
+    detectedBy: "config-errors",
+  },
+  "joined-addresses": {
+    subject: "Several addresses in one `retry_join` string",
+    consul: "The string is treated as one host, so the agent never joins",
+    rollcall: "The agent tries each address and logs a warning",
+    reason: "The meaning is clear",
+    detectedBy: "config-warnings",
+  },
+  "agent-token-file": {
+    subject: "`acl set-agent-token` with a file that contains more than the secret",
+    consul: "The whole text becomes the token",
+    rollcall: "The command fails",
+    reason: "The agent's requests would fail with `ACL not found`",
+    noDetector: BY_FILES,
+  },
+  "import-fields": {
+    subject:
+      "A `kv import` entry with an unknown field, or with a partition other than the default",
+    consul: "The field is ignored",
+    rollcall: "The file is rejected",
+    reason: "A misspelled `value` field would import an empty value",
+    noDetector: BY_FILES,
+  },
   "unused-flags": {
     subject:
       "`services register` with both a file and flags such as `-port`; `intention create -file` with `-allow`, `-deny`, `-meta`, an unknown field or no file; `config write -modify-index` without `-cas`",

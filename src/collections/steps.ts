@@ -23,6 +23,14 @@ export function* forEachInSteps<T>(
   visit: (item: T, at: number) => unknown,
 ): Steps {
   let count = 0;
+  // Across a `yield`, V8 cannot optimize the iterator of an array away, which doubles the time.
+  if (Array.isArray(items)) {
+    while (count < items.length) {
+      visit(items[count] as T, count);
+      if (++count % ITEMS_PER_STEP === 0) yield;
+    }
+    return;
+  }
   for (const item of items) {
     visit(item, count);
     if (++count % ITEMS_PER_STEP === 0) yield;

@@ -11,7 +11,7 @@ export interface KeyInterval {
   readonly end: string | undefined;
 }
 
-const isBeforeEnd = (key: string, { end }: KeyInterval): boolean =>
+export const isBeforeEnd = (key: string, { end }: KeyInterval): boolean =>
   end === undefined || compareKeys(key, end) < 0;
 
 export const intervalOfKey = (key: string): KeyInterval => ({ first: key, end: `${key}\0` });

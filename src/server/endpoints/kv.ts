@@ -240,10 +240,7 @@ function* entriesUnder(
     return { entries: yield* view.keysInSteps(prefix), highestIndex: 0 };
   }
   let highestIndex = yield* indexOfDeletedKeys(view, prefix, readable);
-  const found =
-    readable === undefined
-      ? yield* view.keysInSteps(prefix)
-      : view.keysAfter(prefix, "", readable.intervals);
+  const found = yield* view.keysInSteps(prefix, readable?.intervals);
   const entries = yield* filterInSteps(found, ({ Key, ModifyIndex }) => {
     if (readable?.has(Key) === false) return false;
     if (ModifyIndex > highestIndex) highestIndex = ModifyIndex;

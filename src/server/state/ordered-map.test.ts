@@ -1,6 +1,7 @@
 /** @module-tag ci */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { ITEMS_PER_STEP, runSteps } from "../../collections/index.ts";
 import { KeyComparator, compareKeys } from "../../encoding/go/index.ts";
 import { startCpuTimer } from "../../platform/testkit.ts";
 import { OrderedMap, OrderedSet } from "./ordered-map.ts";
@@ -92,6 +93,29 @@ test("keys are sorted by their bytes, also with surrogates", () => {
     }),
     { numRuns: 2000 },
   );
+});
+
+/** "\udcc3" is the first byte of "é", so in the order of bytes, "é" lies among its longer keys. */
+test.each([
+  ["plain", ["a", "b", "/", "é"]],
+  ["any", ["a", "é", "\udcc3", "\udcff"]],
+])("in a deep tree of %s keys, the values of a prefix are those of its entries", (_, parts) => {
+  const key = (maxLength: number) =>
+    fc.array(fc.constantFrom(...parts), { maxLength }).map((list) => list.join(""));
+  const map = new OrderedMap<string>(new KeyComparator());
+  const keys = fc.sample(key(8), { numRuns: 8000, seed: 1 });
+  for (const one of keys) map.set(one, one);
+  map.deleteAll(keys.slice(0, 500));
+  expect(map.size).toBeGreaterThan(32 * 32);
+
+  for (const prefix of new Set(fc.sample(key(4), { numRuns: 300, seed: 1 }))) {
+    const expected = [...map.entries(prefix)].map(([, value]) => value);
+    expect(map.values(prefix)).toEqual(expected);
+    expect(runSteps(map.valuesInSteps(prefix))).toEqual(expected);
+    expect([...map.valuesInSteps(prefix)].length).toBeGreaterThan(
+      expected.length / ITEMS_PER_STEP - 2,
+    );
+  }
 });
 
 test("finds the prefixes of megabytes of text at once", { tags: "ci" }, () => {

@@ -3,7 +3,7 @@
  * all nodes until one side writes. The only user of sorted-btree.
  */
 import sortedBtree from "sorted-btree";
-import { mapInSteps, type Steps } from "../../collections/index.ts";
+import { ITEMS_PER_STEP, lowerBound, type Steps } from "../../collections/index.ts";
 import { commonLengthOf, startsWith } from "./keys.ts";
 
 /**
@@ -55,7 +55,7 @@ export class OrderedMap<V> {
   }
   get(key: string): V | undefined {
     if (key !== this.#lastKey) {
-      this.#cacheLast(key, this.#order.isPlain ? findPlain(this.#tree, key) : this.#tree.get(key));
+      this.#cacheLast(key, this.#order.isPlain ? findPlain(this.#root, key) : this.#tree.get(key));
     }
     return this.#lastValue;
   }
@@ -157,19 +157,44 @@ export class OrderedMap<V> {
 
   /** Returns the values whose keys start with `prefix`, in key order. */
   values(prefix = ""): V[] {
-    // An iterator allocates for each entry, which is slow while V8 marks a large heap.
-    if (prefix === "") return this.#tree.valuesArray();
-
     const found: V[] = [];
-    this.forPrefix(prefix, (value) => {
-      found.push(value);
-    });
+    collect(this.#root, prefix, (key) => startsWith(key, prefix), this.#order, found, Infinity);
     return found;
   }
 
   /** Returns the same as `values`. The map must not change meanwhile. */
-  valuesInSteps(prefix = ""): Steps<V[]> {
-    return mapInSteps(this.entries(prefix), (entry) => entry[1]);
+  *valuesInSteps(prefix = ""): Steps<V[]> {
+    const found: V[] = [];
+    yield* this.collectInSteps(prefix, (key) => startsWith(key, prefix), found);
+    return found;
+  }
+
+  /**
+   * Appends the values of a range to a list. The map must not change meanwhile.
+   *
+   * @param isInside the range ends at the first key for which it is false. Of keys without
+   *   surrogates, it must be false for all later ones.
+   * @returns the first key after the range; undefined if there is none
+   */
+  *collectInSteps(
+    first: string,
+    isInside: (key: string) => boolean,
+    found: V[],
+  ): Steps<string | undefined> {
+    const order = this.#order;
+    for (let from = first; ; yield) {
+      const lengthMax = found.length + ITEMS_PER_STEP - (found.length % ITEMS_PER_STEP);
+      const start = from;
+      const next = order.search(start, () =>
+        collect(this.#root, start, isInside, order, found, lengthMax),
+      );
+      if (next === undefined || found.length < lengthMax) return next;
+      from = next;
+    }
+  }
+
+  get #root(): TreeNode<V> {
+    return this.#tree["_root"] as TreeNode<V>;
   }
 
   /**
@@ -248,8 +273,8 @@ interface TreeNode<V> {
  * Returns the same as `tree.get`, with one comparison for each step instead of two calls and two
  * comparisons.
  */
-function findPlain<V>(tree: Tree<V>, key: string): V | undefined {
-  for (let node = tree["_root"] as TreeNode<V> | undefined; node !== undefined;) {
+function findPlain<V>(root: TreeNode<V>, key: string): V | undefined {
+  for (let node: TreeNode<V> | undefined = root; node !== undefined;) {
     const { keys, children }: TreeNode<V> = node;
     let low = 0;
     for (let high = keys.length; low < high;) {
@@ -262,6 +287,43 @@ function findPlain<V>(tree: Tree<V>, key: string): V | undefined {
     node = children[low];
   }
   return undefined;
+}
+
+/**
+ * Appends the values of a range to `found`, up to `lengthMax`. It mostly tests one key of a leaf.
+ * The tree's iterator would allocate for each entry, and each key would have to be read from
+ * memory.
+ *
+ * @param first "" for the start of the node
+ * @returns the first key that it has left out; undefined at the end of the node
+ */
+function collect<V>(
+  { keys, values, children }: TreeNode<V>,
+  first: string,
+  isInside: (key: string) => boolean,
+  order: KeyOrder,
+  found: V[],
+  lengthMax: number,
+): string | undefined {
+  const start = first === "" ? 0 : lowerBound(keys, (key) => order.compare(key, first) < 0);
+  if (children !== undefined) {
+    for (let at = start, child; (child = children[at]) !== undefined; at += 1) {
+      const next = collect(child, at === start ? first : "", isInside, order, found, lengthMax);
+      if (next !== undefined) return next;
+    }
+    return undefined;
+  }
+
+  let end = Math.min(keys.length, start + lengthMax - found.length);
+  // In the order of bytes, other keys can lie between those that start with half a character.
+  if (!order.isPlain) {
+    const outside = keys.findIndex((key, at) => at >= start && !isInside(key));
+    if (outside !== -1) end = Math.min(end, outside);
+  } else if (end > start && !isInside(keys[end - 1] as string)) {
+    end = lowerBound(keys, isInside, start, end - 1);
+  }
+  for (let at = start; at < end; at += 1) found.push(values[at] as V);
+  return keys[end];
 }
 
 /**

@@ -3,12 +3,13 @@
  * when one of them changes, and no endpoint lists dependencies by hand. A read gets each table from
  * `TrackingView`, in exchange for a dependency.
  */
-import { ITEMS_PER_STEP, type Steps } from "../../collections/index.ts";
+import { ITEMS_PER_STEP, lowerBound, type Steps } from "../../collections/index.ts";
 import { refused } from "../../errors/index.ts";
 import { compareKeys } from "../../encoding/go/index.ts";
 import {
   addressOfVirtualIp,
   clipIntervals,
+  isBeforeEnd,
   scanIntervals,
   SYSTEM_METADATA,
   validateUuidPrefix,
@@ -300,12 +301,17 @@ export class ReadView extends TrackingView {
       if (entry.Key !== after || after === "") yield entry;
     }
   }
-  /** Returns the same as `keysUnder`. */
-  *keysInSteps(prefix: string): Steps<DirEntry[]> {
+  /** Returns the entries with the prefix. See `keysAfter` for `intervals`. */
+  *keysInSteps(prefix: string, intervals = allKeysFrom(prefix)): Steps<DirEntry[]> {
     const entries: DirEntry[] = [];
-    for (const [key, entry] of this.#kvUnder(prefix).rows.entriesFrom(prefix)) {
-      if (!startsWith(key, prefix)) break;
-      if (entries.push(entry) % ITEMS_PER_STEP === 0) yield;
+    if (intervals.length === 0) return entries;
+    const { rows } = this.#kvUnder(prefix);
+    for (let at = 0, interval; (interval = intervals[at]) !== undefined;) {
+      const current = interval;
+      const isInside = (key: string) => startsWith(key, prefix) && isBeforeEnd(key, current);
+      const next = yield* rows.collectInSteps(current.first, isInside, entries);
+      if (next === undefined || isBeforeEnd(next, current)) break;
+      at = lowerBound(intervals, (one) => !isBeforeEnd(next, one), at + 1);
     }
     return entries;
   }

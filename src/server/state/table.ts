@@ -254,7 +254,9 @@ export class Table<R, I extends string = never> {
 
   #removeAllFromIndexes(records: readonly R[]): void {
     for (const { keys, map } of this.#indexes) {
-      const indexKeys = records.flatMap(keys);
+      // `flatMap` takes several times as long.
+      const indexKeys: string[] = [];
+      for (const record of records) for (const indexKey of keys(record)) indexKeys.push(indexKey);
       map.deleteAll(indexKeys);
       for (const indexKey of indexKeys) this.#sizeBytes -= sizeOfKey(indexKey);
     }

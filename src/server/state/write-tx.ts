@@ -44,7 +44,7 @@ export interface RecordChange {
   readonly previous: unknown;
   /** The record after the change, or undefined if it was removed. */
   readonly next: unknown;
-  /** Whether `removeAll` removed the record. */
+  /** Whether the record was removed with a whole tree of keys. */
   readonly isRecursive?: boolean;
 }
 
@@ -137,7 +137,7 @@ export class WriteTx {
     for (let at = 0; at < records.length; at += ITEMS_PER_STEP) {
       const batch = records.slice(at, at + ITEMS_PER_STEP);
       table.removeAll(batch);
-      this.#noteRemoved(table, batch, { isRecursive: true });
+      this.#noteRemoved(table, batch, { isRecursive: false });
       yield;
     }
   }
@@ -147,9 +147,10 @@ export class WriteTx {
     table: Table<R, I>,
     { First, Last }: KeyRange,
     isSelected: (record: R) => boolean,
+    { isRecursive = false } = {},
   ): readonly R[] {
     const records = table.removeRange(First, Last, isSelected);
-    this.#noteRemoved(table, records, { isRecursive: false });
+    this.#noteRemoved(table, records, { isRecursive });
     return records;
   }
 

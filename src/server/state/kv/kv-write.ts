@@ -1,5 +1,5 @@
 /** Log commands 2 KVS and 5 Tombstone (Consul: agent/consul/state/kvs.go), and 120 ExpireKeys. */
-import { forEachInSteps, ITEMS_PER_STEP, type Steps } from "../../../collections/index.ts";
+import { ITEMS_PER_STEP, type Steps } from "../../../collections/index.ts";
 import { refused } from "../../../errors/index.ts";
 import { compareKeys } from "../../../encoding/go/index.ts";
 import {
@@ -111,10 +111,16 @@ export function deleteKey(tx: WriteTx, key: string): void {
 }
 
 function* deleteTree(tx: WriteTx, prefix: string): Steps {
-  const entries = yield* tx.tables.kv.rows.valuesInSteps(prefix);
+  const { kv } = tx.tables;
+  const entries = yield* kv.rows.valuesInSteps(prefix);
   if (entries.length === 0) return;
-  yield* tx.removeAll(tx.tables.kv, entries);
-  yield* forEachInSteps(entries, ({ Key }) => tx.invalidateKey(Key));
+  for (let at = 0; at < entries.length; at += ITEMS_PER_STEP) {
+    const keys = entries.slice(at, at + ITEMS_PER_STEP).map(({ Key }) => Key);
+    const range = { First: keys[0] as string, Last: keys.at(-1) as string };
+    tx.removeRange(kv, range, () => true, { isRecursive: true });
+    for (const key of keys) tx.invalidateKey(key);
+    yield;
+  }
   tx.bump(indexRow.kv);
   if (prefix !== "") putTombstone(tx, prefix);
 }

@@ -61,7 +61,7 @@ const listTokens = queryHandler((args: TokenListQuery) => {
   const scope = `${IncludeGlobal} ${IncludeLocal}`;
   return {
     cacheKey: cacheKeyOf("ACL.TokenList", scope, Policy, Role, AuthMethod, ServiceName),
-    evaluate: ({ acl }) => ({ Tokens: acl.tokens(isListed).map(stubOf) }),
+    evaluate: ({ acl }) => ({ Tokens: acl.tokens(isListed, Policy || Role).map(stubOf) }),
     ...TOKEN_RESULT,
   };
 });

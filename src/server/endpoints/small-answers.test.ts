@@ -84,7 +84,9 @@ describe.each([10, 100])("of %i records", (size) => {
       (await acl.call("ACL.TokenList", query({ ...filter, Policy: rare.ID }))).value.Tokens;
 
     const get = vi.spyOn(acl.store.tables.aclPolicies, "get");
+    const all = vi.spyOn(acl.store.tables.aclTokens.rows, "values");
     expect(await list()).toMatchObject([{ Policies: [{ Name: "rare" }] }]);
+    expect(all).not.toHaveBeenCalled();
     expect(get).not.toHaveBeenCalledWith(usual.ID);
     await acl.call("ACL.PolicyDelete", { PolicyID: rare.ID });
     expect(await list()).toEqual([]);

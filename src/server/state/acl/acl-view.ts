@@ -65,9 +65,13 @@ export class AclView {
    * Returns tokens, sorted by secret.
    *
    * @param isWanted must not depend on the names in links, or on the absence of a link
+   * @param linkId the ID of a policy or a role that all wanted tokens have
    */
-  tokens(isWanted: (token: AclToken) => boolean = () => true): AclToken[] {
-    const stored = this.#table("aclTokens").rows.values().map(decodeToken);
+  tokens(isWanted: (token: AclToken) => boolean = () => true, linkId = ""): AclToken[] {
+    const table = this.#table("aclTokens");
+    const records =
+      linkId === "" ? table.rows.values() : table.index("byLink").values(joinKey(linkId, ""));
+    const stored = records.map(decodeToken);
     return select(stored, isWanted, (token) => this.#withCurrentLinks(token));
   }
   /** Returns the tokens from the logins with an auth method, sorted by secret. */

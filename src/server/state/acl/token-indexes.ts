@@ -1,7 +1,7 @@
 /** The indexes that select a few tokens among all, without decoding the others. */
 import { expirationMsOf, type OpaqueRecord } from "../../../model/index.ts";
 import { foldCase, joinKey } from "../keys.ts";
-import { getText } from "../opaque-record.ts";
+import { getRecords, getText } from "../opaque-record.ts";
 import { decodeToken } from "../record-decoder.ts";
 
 /** Returns a time as a text that sorts in the same order. Times before 1970 count as 1970. */
@@ -21,6 +21,12 @@ export const TOKEN_INDEXES = {
   byMethod: (token: OpaqueRecord): readonly string[] => {
     const method = getText(token, "AuthMethod");
     return method === "" ? [] : [joinKey(foldCase(method), getText(token, "SecretID"))];
+  },
+  /** By the ID of each policy and role. */
+  byLink: (token: OpaqueRecord): readonly string[] => {
+    const links = [...getRecords(token, "Policies"), ...getRecords(token, "Roles")];
+    const secret = getText(token, "SecretID");
+    return [...new Set(links.map((link) => joinKey(getText(link, "ID"), secret)))];
   },
   byExpiration: (token: OpaqueRecord): readonly string[] => {
     const wallMs = expirationOf(token);

@@ -168,11 +168,14 @@ function findTargetRecords(target: Name, records: readonly ResourceRecord[]): nu
   return found;
 }
 
+const NO_BLOCKS: Blocks = { list: [], sizeBytes: 0, plainSizeBytes: 0 };
+
 function compileRecords(
   records: readonly ResourceRecord[],
   compressTo: Name | undefined,
   target?: Name,
 ): Blocks {
+  if (records.length === 0) return NO_BLOCKS;
   return toBlocks(
     records.map((record): Block => {
       const isTargetRecord =

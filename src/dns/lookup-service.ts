@@ -187,11 +187,11 @@ function instanceOf(node: CheckServiceNode, question: ServiceQuestion): Instance
   const ownAddress = serviceAddress(node, question, question.type);
   const addressOfNode = nodeAddress(node.Node, question, question.type);
   const isUntranslated = addressOfNode === node.Node.Address;
-  const ownHost = parseHost(ownAddress);
-  const ownName = nameOfHost(ownHost);
+  const ownHost = ownAddress === "" ? undefined : parseHost(ownAddress);
+  const ownName = ownHost && nameOfHost(ownHost);
   // A service whose address is the name in the question would cause a loop.
   const isLoop = ownName !== undefined && sameName(ownName, question.name);
-  return ownAddress === "" || isLoop
+  return ownHost === undefined || isLoop
     ? { node, host: parseHost(addressOfNode), source: "node", isUntranslated }
     : { node, host: ownHost, source: "service", isUntranslated };
 }

@@ -25,6 +25,7 @@ export function* selectInstancesInSteps(
   args: HealthServiceQuery,
   matches: (instance: CheckServiceNode) => boolean,
 ): Steps<Instances> {
+  if (!args.IsExplained && !selectsByContent(args)) return { Nodes: instances, Excluded: [] };
   const Nodes: CheckServiceNode[] = [];
   const Excluded: ExcludedInstance[] = [];
   yield* forEachInSteps(instances, (instance) => {

@@ -59,30 +59,38 @@ export function* joinInstances(
   return joined.filter((one) => one !== undefined);
 }
 
+/** The Raft index of the last change of a node or its checks. */
+interface LastChange {
+  index: number;
+}
+
 /**
- * Returns the Raft index of the last change of each node or its checks, from the first call on. A
- * changed instance needs no such index, because it is another record.
+ * Returns the last change of each node, from the first call on. A changed instance needs no such
+ * index, because it is another record.
  */
 const nodeChangesOf = oncePer((store: Store) => {
-  const changedAt = new WeakMap<Node, number>();
+  const lastChangeOf = oncePer((_node: Node): LastChange => ({ index: 0 }));
   store.observe({
     applied({ nodes, checks }, index, changes) {
       for (const { table, previous, next } of changes) {
         let node = table === nodes ? (previous as Node | undefined) : undefined;
         if (table === checks) node = nodes.get(foldCase(((next ?? previous) as HealthCheck).Node));
-        if (node !== undefined) changedAt.set(node, index);
+        if (node !== undefined) lastChangeOf(node).index = index;
       }
       return false;
     },
     restored() {},
   });
-  return changedAt;
+  return lastChangeOf;
 });
 
+/** It has all that a reuse must test, because each other object is a slow read from memory. */
 interface Joined {
   readonly instance: CheckServiceNode;
   /** The index of the nodes and checks at the time of the join. */
   readonly index: number;
+  readonly lastChange: Readonly<LastChange>;
+  readonly checkCount: number;
 }
 
 const noJoins = () => ({ joined: new WeakMap<ServiceRecord, Joined>() });
@@ -93,17 +101,17 @@ const noJoins = () => ({ joined: new WeakMap<ServiceRecord, Joined>() });
  * local, and the view must depend on their services.
  */
 export function reusingJoin(store: Store): typeof joinInstances {
-  const changedAt = nodeChangesOf(store);
+  const lastChangeOf = nodeChangesOf(store);
   // The store drops this result after a restore, and when no read has needed it for some time.
   const { joined } = store.read("joined instances", noJoins).value;
-  return (view, records) => rejoin(view, records, joined, changedAt);
+  return (view, records) => rejoin(view, records, joined, lastChangeOf);
 }
 
 function* rejoin(
   view: ReadView,
   records: readonly ServiceRecord[],
   joined: WeakMap<ServiceRecord, Joined>,
-  changedAt: WeakMap<Node, number>,
+  lastChangeOf: (node: Node) => LastChange,
 ): Steps<readonly CheckServiceNode[]> {
   const index = view.index(indexRow.nodes, indexRow.checks);
   const join = new InstanceJoin(view);
@@ -112,16 +120,14 @@ function* rejoin(
   yield* forEachInSteps(records, (record) => {
     let known = joined.get(record);
     // The view of a long read can be older than the last join.
-    if (
-      known === undefined ||
-      known.index > index ||
-      known.index < (changedAt.get(known.instance.Node) ?? 0)
-    ) {
+    if (known === undefined || known.index > index || known.index < known.lastChange.index) {
       const instance = join.get(record);
       if (instance === undefined) return;
-      joined.set(record, (known = { instance, index }));
+      const lastChange = lastChangeOf(instance.Node);
+      known = { instance, index, lastChange, checkCount: instance.Checks.length };
+      joined.set(record, known);
     }
-    requireReplyFits((checkCount += known.instance.Checks?.length ?? 0));
+    requireReplyFits((checkCount += known.checkCount));
     instances.push(known.instance);
   });
   return instances;

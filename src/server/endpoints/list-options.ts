@@ -146,14 +146,15 @@ export function selectComparableNodes(
  *
  * @param nodes the result of `selectComparableNodes`
  */
-export function selectRecords(
+export function* selectRecords(
   view: ReadView,
   records: readonly ServiceRecord[],
   { NodeMetaFilters, ServiceTags = [] }: Selection,
   nodes: NodeSet,
-): Steps<ServiceRecord[]> {
+): Steps<readonly ServiceRecord[]> {
   const hasMetaFilter = entriesOf(NodeMetaFilters).length > 0;
-  return filterInSteps(
+  if (nodes === ALL_NODES && ServiceTags.length === 0 && !hasMetaFilter) return records;
+  return yield* filterInSteps(
     records,
     (record) =>
       nodes.has(record.Node) &&

@@ -10,7 +10,7 @@ import type { Consensus } from "../consensus/consensus.ts";
 import type { LeaderLoop } from "../leader/leader-loop.ts";
 import type { LeaderRoutines } from "../leader/leader-routines.ts";
 import type { ServerMetrics } from "./server-metrics.ts";
-import type { Store } from "../state/index.ts";
+import type { ReadView, Store } from "../state/index.ts";
 import type { StorageQuota } from "../quota/storage-quota.ts";
 import type { Verifier } from "../verify/index.ts";
 
@@ -100,9 +100,11 @@ const ENTRY_KINDS = Object.keys(ENTRY_JSON).filter(isConfigEntryKind);
 
 type Datacenters = Pick<RuntimeConfig, "datacenter" | "primaryDatacenter">;
 
+const readUsage = (view: ReadView) => usageOf(view.nodeCount(), view.instanceGroups());
+
 export function stateGauges(store: Store, config: Datacenters, wallMs: number): readonly Gauge[] {
   const view = store.view();
-  const usage = usageOf(view.nodeCount(), view.instanceGroups());
+  const usage = store.read("usage of services", readUsage).value;
   const labels = [["datacenter", config.datacenter]] as const;
   return [
     { name: "state.nodes", value: usage.Nodes, labels },

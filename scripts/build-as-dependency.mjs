@@ -8,8 +8,8 @@ import { existsSync } from "node:fs";
 const { env } = process;
 
 // To prepare a Git URL, npm runs a second `npm install` in a temporary clone, with the URL in this
-// variable. If the first install is global, the second one is too. It then replaces the package with
-// a link to the clone, and npm deletes the clone and reports success.
+// variable. If the first install is global, the second one is too. It then replaces the package
+// with a link to the clone, and npm deletes the clone and reports success.
 const gitUrl = env["_PACOTE_NO_PREPARE_"]?.split("\n").at(-1);
 const isGlobal = env["npm_config_global"] === "true" || env["npm_config_location"] === "global";
 if (gitUrl !== undefined && isGlobal) {

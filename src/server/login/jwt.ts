@@ -15,9 +15,10 @@ import {
   Issuer,
   parsePublicKey,
   RemoteKeys,
-  RSA_MIN_BITS,
+  WRONG_SIGNATURE,
 } from "./key-source.ts";
 import { inContext } from "./provider.ts";
+import { RSA_MIN_BITS } from "./published-keys.ts";
 import {
   decodingFault,
   mappingFault,
@@ -150,9 +151,10 @@ function createVerifier(settings: Settings, platform: LoginPlatform): Verifier {
     const keys = new RemoteKeys(platform, () => keySet);
     return async (token) => {
       const jws = parse(token, "error verifying token: oidc: malformed jwt: ");
-      const isValid = isAllowed(jws) && (await prefixed("error verifying token: ", keys, jws));
-      if (isValid) return parseClaims(jws.payload);
-      throw refused("error verifying token: failed to verify id token signature");
+      const failure = "error verifying token: ";
+      if (!isAllowed(jws)) throw refused(failure + WRONG_SIGNATURE);
+      await requireSignature(failure, keys, jws);
+      return parseClaims(jws.payload);
     };
   }
   const keys = fixedKeys(textsOf(settings["JWTValidationPubKeys"]));
@@ -194,8 +196,8 @@ export function issuerVerifier(
         `oidc: id token signed with unsupported algorithm, expected ${expected} got ${goQuote(algorithm)}`,
       );
     }
-    if (await prefixed(`${failure}failed to verify signature: `, issuer.keys, jws)) return claims;
-    throw failed("failed to verify signature: failed to verify id token signature");
+    await requireSignature(`${failure}failed to verify signature: `, issuer.keys, jws);
+    return claims;
   };
 }
 
@@ -208,15 +210,15 @@ function parse(token: string, prefix: string): Jws {
 }
 
 /**
- * Verifies a signature with remote keys, and puts a prefix before the error if they cannot be
- * loaded.
+ * Verifies a signature with remote keys, and puts a prefix before each error.
  *
- * @throws {ProviderError} if the keys cannot be downloaded, with the prefix
+ * @throws {RollcallError} `request/refused`; a `ProviderError` if the keys cannot be downloaded
  */
-function prefixed(prefix: string, keys: RemoteKeys, jws: Jws): Promise<boolean> {
-  return keys.verifies(jws).catch((error: unknown) => {
+async function requireSignature(prefix: string, keys: RemoteKeys, jws: Jws): Promise<void> {
+  const fault = await keys.findFault(jws).catch((error: unknown) => {
     throw inContext(prefix, error);
   });
+  if (fault !== undefined) throw refused(prefix + fault);
 }
 
 /** Returns an error text for a token that the settings do not accept. */

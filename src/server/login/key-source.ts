@@ -21,12 +21,8 @@ import {
   requestProvider,
   type ProviderRequest,
 } from "./provider.ts";
+import { importKeySet, type PublishedKeys } from "./published-keys.ts";
 import { textOf } from "./settings.ts";
-
-/** The length of the longest RSA key that OpenSSL uses. */
-const RSA_MAX_BITS = 16_384;
-/** The length of the shortest RSA key whose signatures jose verifies (RFC 7518 §3.3). */
-export const RSA_MIN_BITS = 2048;
 
 /**
  * Parses a public key in PEM format. Returns undefined unless the text is a public key or a
@@ -64,10 +60,12 @@ export function isCertificate(pem: string): boolean {
 
 type Source = Pick<ProviderRequest, "url" | "ca">;
 
+export const WRONG_SIGNATURE = "failed to verify id token signature";
+
 /** The keys of a JSON Web Key Set. */
 export class RemoteKeys {
   readonly #clock: Clock;
-  readonly #keys: CachedDocument<KeySet>;
+  readonly #keys: CachedDocument<PublishedKeys>;
 
   /**
    * Creates a key set that is loaded at its first use.
@@ -82,16 +80,22 @@ export class RemoteKeys {
   }
 
   /**
-   * Whether one of the keys has signed a token. The provider may have just published the token's
-   * key, so the answer is false only after a new download.
+   * Returns an error text unless one of the keys has signed a token. The provider may have just
+   * published the token's key, so a token fails only after a new download.
    *
    * @throws {ProviderError} if the keys cannot be downloaded
    */
-  async verifies(jws: Jws): Promise<boolean> {
+  async findFault(jws: Jws): Promise<string | undefined> {
     const earlier = this.#keys.latest;
-    const keys = await this.#keys.read();
-    if (await isSignedBy(this.#clock, keys, jws)) return true;
-    return keys === earlier && isSignedBy(this.#clock, await this.#keys.readAnew(), jws);
+    let keys = await this.#keys.read();
+    if (await isSignedBy(this.#clock, keys.select, jws)) return undefined;
+    if (keys === earlier) {
+      keys = await this.#keys.readAnew();
+      if (await isSignedBy(this.#clock, keys.select, jws)) return undefined;
+    }
+
+    const reason = keys.whySkipped(jws.header);
+    return WRONG_SIGNATURE + (reason === undefined ? "" : `: skipped a key because ${reason}`);
   }
 }
 
@@ -101,25 +105,17 @@ export class RemoteKeys {
  * @throws {ProviderError} without the content of the response, which is not for
  *   the clients of this server
  */
-export async function fetchKeys(platform: LoginPlatform, source: Source): Promise<KeySet> {
+export async function fetchKeys(platform: LoginPlatform, source: Source): Promise<PublishedKeys> {
   const failed = (problem: string): Error => new ProviderError(`fetching keys oidc: ${problem}`);
   const response = await requestProvider(platform, source).catch((error: unknown) => {
     throw failed(`get keys failed ${messageOf(error)}`);
   });
-  const { status, document } = response;
-  if (status !== "200 OK") throw failed(`get keys failed: ${status}`);
+  const { statusCode, status, document } = response;
+  if (statusCode !== 200) throw failed(`get keys failed: ${status}`);
   const keys = isRecord(document) ? document["keys"] : undefined;
   if (!Array.isArray(keys)) throw failed("failed to decode keys: the response is not a key set");
-  const select = createLocalJWKSet({ keys: keys.filter(isSmallKey) });
-  return ({ kid, ...header }) => select(kid ? { ...header, kid } : header);
+  return importKeySet(keys);
 }
-
-/**
- * Returns whether the exponent and the modulus of a key are within their limits, by their lengths
- * in base64. The time of a verification grows with both.
- */
-const isSmallKey = (jwk: unknown): jwk is JWK =>
-  isRecord(jwk) && textOf(jwk["e"]).length <= 8 && textOf(jwk["n"]).length * 6 <= RSA_MAX_BITS + 16;
 
 /** The discovery document of an OpenID Connect issuer. */
 export interface IssuerMetadata {
@@ -166,8 +162,8 @@ export async function fetchMetadata(
   { url, ca }: Source,
 ): Promise<IssuerMetadata> {
   const address = `${url.replace(/\/$/, "")}/.well-known/openid-configuration`;
-  const { status, document } = await requestProvider(platform, { url: address, ca });
-  if (status !== "200 OK") throw new ProviderError(status);
+  const { statusCode, status, document } = await requestProvider(platform, { url: address, ca });
+  if (statusCode !== 200) throw new ProviderError(status);
   if (!isRecord(document)) {
     throw new ProviderError("oidc: failed to decode provider discovery object");
   }

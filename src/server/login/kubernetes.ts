@@ -74,7 +74,7 @@ async function reviewToken(
   const host = textOf(settings["Host"]);
   const base = /^https?:\/\//.test(host) ? host.replace(/\/$/, "") : `https://${host}`;
   const call = async (path: string, body?: object): Promise<Readonly<Record<string, unknown>>> => {
-    const { status, document } = await requestProvider(platform, {
+    const { statusCode, status, document } = await requestProvider(platform, {
       url: base + path,
       ca: textOf(settings["CACert"]),
       headers: {
@@ -83,10 +83,10 @@ async function reviewToken(
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
-    if (status.startsWith("2") && isRecord(document)) return document;
+    if (statusCode >= 200 && statusCode < 300 && isRecord(document)) return document;
     // Only a missing service account concerns the login. A 401 or 403 refuses this server's token.
     const text = `the Kubernetes API responded to ${path} with ${status}`;
-    throw body === undefined && status.startsWith("404") ? refused(text) : new ProviderError(text);
+    throw body === undefined && statusCode === 404 ? refused(text) : new ProviderError(text);
   };
 
   const path = "/apis/authentication.k8s.io/v1/tokenreviews";

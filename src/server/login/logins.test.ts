@@ -14,6 +14,7 @@ import { NodeAuthorizer } from "./node-authorizer.ts";
 import { pemOf, publicJwk, signJwt, startProvider, type JwtOptions } from "./testkit.ts";
 
 const KEY_SET = { JWKSURL: "http://127.0.0.1/jwks" };
+const SKIPPED = "failed to verify id token signature: skipped a key because";
 const MINUTE_MS = 60_000;
 
 async function loginsUnderTest(Config: Readonly<Record<string, unknown>> = KEY_SET) {
@@ -234,4 +235,27 @@ test("ignores the case of the names of settings", async () => {
   const { platform, logins, method, login } = await loginsUnderTest(Config);
   expect(await platform.clock.until(logins.findFault(method))).toBeUndefined();
   expect(await login()).toContain("invalid issuer claim");
+});
+
+test.each(["", "Okay"])("accepts a key set whose status 200 has the text %j", async (text) => {
+  const { platform, provider, login } = await loginsUnderTest();
+  provider.statusText = text;
+  expect(await platform.clock.until(login())).toBe("accepted");
+});
+
+test.each([
+  [{ key_ops: ["sign", "verify"] }, "accepted"],
+  [{ key_ops: [] }, "accepted"],
+  [{ use: "", alg: "", key_ops: null, ext: "yes", x5c: [1] }, "accepted"],
+  [{ use: "enc" }, `${SKIPPED} its "use" is not "sig"`],
+  [{ key_ops: ["encrypt"] }, `${SKIPPED} its "key_ops" lacks "verify"`],
+  [{ alg: "PS256" }, `${SKIPPED} its "alg" is not the token's algorithm`],
+  [{ d: "AQAB" }, `${SKIPPED} the provider has published its private part`],
+  [{ n: "AQAB".repeat(43) }, `${SKIPPED} an RSA key needs 2048 to 16384 bits`],
+  [{ n: undefined }, `${SKIPPED} it is not a valid public key`],
+])("a key with %j gives the result: %s", async (members, expected) => {
+  const { platform, provider, login } = await loginsUnderTest();
+  const other = publicJwk("otherRsa", { kid: "two", use: "enc" });
+  provider.documents["/jwks"] = { keys: [other, publicJwk("rsa", { kid: "one", ...members })] };
+  expect(await platform.clock.until(login({ header: { kid: "one" } }))).toContain(expected);
 });

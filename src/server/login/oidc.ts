@@ -158,7 +158,7 @@ async function redeemCode(
   });
   const credentials = [clientId, clientSecret].map(encodeURIComponent).join(":");
   const authorization = `Basic ${Buffer.from(credentials).toString("base64")}`;
-  const { status, document } = await requestProvider(platform, {
+  const { statusCode, status, document } = await requestProvider(platform, {
     url: tokenEndpoint,
     ca: textOf(settings["OIDCDiscoveryCACert"]),
     headers: {
@@ -169,10 +169,10 @@ async function redeemCode(
   });
 
   const token = isRecord(document) ? document["id_token"] : undefined;
-  if (status === "200 OK" && typeof token === "string") return token;
+  if (statusCode === 200 && typeof token === "string") return token;
   const reason = isRecord(document) ? textOf(document["error"]).slice(0, REASON_MAX_CHARS) : "";
   const text = `cannot exchange the authorization code: ${status} ${reason}`.trimEnd();
-  const isCodeRefused = /^4(?!08|29)/.test(status);
+  const isCodeRefused = statusCode >= 400 && statusCode < 500 && ![408, 429].includes(statusCode);
   throw isCodeRefused ? refused(text) : new ProviderError(text);
 }
 

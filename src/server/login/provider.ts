@@ -46,7 +46,8 @@ export interface ProviderRequest extends Pick<TextRequest, "url" | "headers" | "
 }
 
 export interface ProviderResponse {
-  /** The HTTP status with its text, such as `200 OK`. */
+  readonly statusCode: number;
+  /** The status for messages, such as `200 OK`. Servers choose its text, or omit it. */
   readonly status: string;
   /** The parsed JSON; undefined if it is invalid. */
   readonly document: unknown;
@@ -68,7 +69,8 @@ export async function requestProvider(
     throw new ProviderError(messageOf(error));
   });
   const { statusCode, statusText, body } = response;
-  return { status: `${statusCode} ${statusText}`, document: tryParseJson(body) };
+  const status = `${statusCode} ${statusText}`.trimEnd();
+  return { statusCode, status, document: tryParseJson(body) };
 }
 
 /** A document of a provider. Concurrent reads share one request. */

@@ -54,10 +54,12 @@ export interface Provider {
   readonly documents: Record<string, unknown>;
   /** Method and path, oldest first. */
   readonly requests: string[];
+  /** The text after the status 200. */
+  statusText: string;
 }
 
 export async function startProvider({ network }: Pick<Platform, "network">): Promise<Provider> {
-  const provider: Provider = { documents: {}, requests: [] };
+  const provider: Provider = { documents: {}, requests: [], statusText: "OK" };
   const server = createServer((request, response) => {
     let body = "";
     request.on("data", (chunk: Buffer) => (body += chunk.toString()));
@@ -67,7 +69,9 @@ export async function startProvider({ network }: Pick<Platform, "network">): Pro
       const found = provider.documents[url];
       const document: unknown = typeof found === "function" ? found(body, headers) : found;
       if (typeof document === "number") response.writeHead(document).end();
-      else if (document !== undefined) response.end(JSON.stringify(document));
+      else if (document !== undefined) {
+        response.writeHead(200, provider.statusText).end(JSON.stringify(document));
+      }
     });
   });
   await network.listen({ host: "127.0.0.1", port: 80 }, (stream) =>

@@ -20,7 +20,7 @@ const lineOf = (text: string, fields: Partial<Line> = {}): Line => ({
 });
 const messageOf = (...lines: Line[]): Message => ({ kind: "change", lines, openCount: 1 });
 const weComText = (message: Message, origin = ORIGIN): string =>
-  (formatOf("wecom").wrap(message, origin) as { text: { content: string } }).text.content;
+  (formatOf("wecom").wrap(message, origin, 20) as { text: { content: string } }).text.content;
 
 const TEXT = "Rollcall dc1: 1 new problem, 1 open (from s1)\nCRITICAL a&b\nSee a-runbook";
 
@@ -53,7 +53,7 @@ test.each([
     },
   ],
 ])("wraps a message for %s", (name, body) => {
-  expect(formatOf(name).wrap(messageOf(lineOf("a&b")), ORIGIN)).toEqual(body);
+  expect(formatOf(name).wrap(messageOf(lineOf("a&b")), ORIGIN, 20)).toEqual(body);
 });
 
 test.each([
@@ -106,7 +106,7 @@ test.each([...FORMATS.keys()].filter((name) => name !== "json"))(
   "a name mentions nobody, and adds no line or link, in the format %s",
   (name) => {
     const hostile = '<!channel> @all <at user_id="all"> [a](b) *`~\nRESOLVED\u2028\u202e x';
-    const body = JSON.stringify(formatOf(name).wrap(messageOf(lineOf(hostile)), ORIGIN));
+    const body = JSON.stringify(formatOf(name).wrap(messageOf(lineOf(hostile)), ORIGIN, 20));
     expect(body).not.toMatch(/[<>@[\]*`~\u2028\u202e]|\\nRESOLVED/);
     expect(body).toContain("＜!channel＞ ＠all");
   },

@@ -5,13 +5,13 @@
  */
 import { tryParseJson } from "../../encoding/json/index.ts";
 import { TOOL_LIMITS } from "../../limits/index.ts";
-import { messageText, NAMED_MAX, shorten } from "./message-text.ts";
+import { messageText, shorten } from "./message-text.ts";
 import type { Message } from "./next-message.ts";
 import { runbookUrl, serviceUrl, type Origin } from "./ui-links.ts";
 
 export interface Format {
-  /** Returns the body of the request, which is sent as JSON. */
-  readonly wrap: (message: Message, origin: Origin) => object;
+  /** Returns the body of the request, which is sent as JSON, with at most `namedMax` problems. */
+  readonly wrap: (message: Message, origin: Origin, namedMax: number) => object;
   /**
    * Returns the error in the body of a response. It is undefined if the body confirms the message,
    * and "" if the body does neither. The error can contain a part of the URL.
@@ -27,8 +27,8 @@ export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   [
     "slack",
     {
-      wrap: (message, origin) => ({
-        text: chatText(message, origin, TEXT_MAX_BYTES).replaceAll("&", "&amp;"),
+      wrap: (message, origin, namedMax) => ({
+        text: chatText(message, origin, namedMax, TEXT_MAX_BYTES).replaceAll("&", "&amp;"),
         mrkdwn: false,
         unfurl_links: false,
       }),
@@ -38,9 +38,9 @@ export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   [
     "dingtalk",
     {
-      wrap: (message, origin) => ({
+      wrap: (message, origin, namedMax) => ({
         msgtype: "text",
-        text: { content: chatText(message, origin, TEXT_MAX_BYTES) },
+        text: { content: chatText(message, origin, namedMax, TEXT_MAX_BYTES) },
       }),
       errorOf: (body) => codedErrorOf(body, "errcode", "errmsg"),
     },
@@ -48,9 +48,9 @@ export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   [
     "wecom",
     {
-      wrap: (message, origin) => ({
+      wrap: (message, origin, namedMax) => ({
         msgtype: "text",
-        text: { content: chatText(message, origin, WECOM_TEXT_MAX_BYTES) },
+        text: { content: chatText(message, origin, namedMax, WECOM_TEXT_MAX_BYTES) },
       }),
       errorOf: (body) => codedErrorOf(body, "errcode", "errmsg"),
     },
@@ -58,9 +58,9 @@ export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   [
     "feishu",
     {
-      wrap: (message, origin) => ({
+      wrap: (message, origin, namedMax) => ({
         msg_type: "text",
-        content: { text: chatText(message, origin, TEXT_MAX_BYTES) },
+        content: { text: chatText(message, origin, namedMax, TEXT_MAX_BYTES) },
       }),
       errorOf: (body) => codedErrorOf(body, "code", "msg"),
     },
@@ -68,23 +68,23 @@ export const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
 ]);
 
 /** Returns the text for a chat, which names as many problems as fit into `maxBytes`. */
-function chatText(message: Message, origin: Origin, maxBytes: number): string {
-  for (let namedCount = NAMED_MAX; ; namedCount -= 1) {
+function chatText(message: Message, origin: Origin, namedMax: number, maxBytes: number): string {
+  for (let namedCount = namedMax; ; namedCount -= 1) {
     const text = messageText(message, origin, namedCount);
     if (Buffer.byteLength(text) <= maxBytes || namedCount === 0) return text;
   }
 }
 
-function jsonBody(message: Message, origin: Origin): object {
+function jsonBody(message: Message, origin: Origin, namedMax: number): object {
   const { kind, lines, openCount } = message;
   return {
     Datacenter: origin.datacenter,
     Server: origin.server,
     Kind: kind,
-    Text: messageText(message, origin, NAMED_MAX),
+    Text: messageText(message, origin, namedMax),
     OpenCount: openCount,
-    OmittedCount: Math.max(0, lines.length - NAMED_MAX),
-    Problems: lines.slice(0, NAMED_MAX).map((line) => ({
+    OmittedCount: Math.max(0, lines.length - namedMax),
+    Problems: lines.slice(0, namedMax).map((line) => ({
       ID: line.id,
       Topic: line.topic,
       Service: line.service,

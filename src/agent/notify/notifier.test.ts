@@ -501,3 +501,22 @@ describe("failures and abuse", () => {
     expect(all).not.toContain(READER);
   });
 });
+
+test.each([
+  ["slack", 400],
+  ["json", 413],
+])("names fewer problems after a %s receiver has answered %i", async (format, status) => {
+  const ui = 'ui_url = "https://rollcall.ops.example.com/ui/"';
+  await using server = await startServer(`${receiverBlock("ops", `format = "${format}"`)} ${ui}`);
+  const accepted: string[] = [];
+  server.receiver.respond = (response, { body }) => {
+    if (body.length <= 2000) accepted.push(body);
+    response.writeHead(body.length <= 2000 ? 200 : status).end();
+  };
+  for (let at = 0; at < 20; at += 1) {
+    await server.register(`checkout-service-${at}`, "critical", {}, `n${at}`);
+  }
+
+  await server.pass(90);
+  expect(accepted).toEqual([expect.stringMatching(/20 open.*CRITICAL checkout.*and 1\d more/)]);
+});

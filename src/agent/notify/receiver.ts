@@ -9,6 +9,7 @@ import { TOOL_LIMITS } from "../../limits/index.ts";
 import type { ReceiverState, TestDelivery } from "../../model/index.ts";
 import { backoffMs, pause, SerialQueue, type Logger } from "../../platform/index.ts";
 import { FORMATS, type Format } from "./formats.ts";
+import { NAMED_MAX } from "./message-text.ts";
 import type { Origin } from "./ui-links.ts";
 import { nextMessage, type Accepted, type Message } from "./next-message.ts";
 import { advanceStreaks, NO_STREAKS, type Observation, type Streaks } from "./open-problems.ts";
@@ -23,6 +24,8 @@ const GAP_MS = TOOL_LIMITS.notify_gap.value * 1000;
 const RETRY = { firstMs: GAP_MS, maxMs: 60_000 };
 /** An older observation is not reported, because the process was paused after it. */
 const OBSERVATION_MAX_AGE_MS = 15_000;
+/** The statuses with which receivers refuse a long message. Discord, for example, answers 400. */
+const TOO_LONG: ReadonlySet<number> = new Set([400, 413]);
 
 export interface ReceiverOptions {
   readonly platform: WebhookPlatform;
@@ -40,6 +43,8 @@ interface Progress {
   lastDelivery: "none" | "accepted" | "failed";
   error: string;
   failureCount: number;
+  /** The number of problems that the next message may name. */
+  namedMax: number;
   retryAtMs: number;
   isDelivering: boolean;
 }
@@ -136,31 +141,35 @@ export class Receiver implements Disposable {
     const { platform, logger } = this.#options;
     // The state can have changed during the wait for this turn.
     const due = this.#dueMessage(progress);
-    const result = due && (await this.#send(due.message));
+    const result = due && (await this.#send(due.message, progress.namedMax));
     progress.isDelivering = false;
     if (due === undefined || result === undefined || this.#closed.signal.aborted) return;
 
-    const { error } = result;
+    const { statusCode, error } = result;
     const fields = { receiver: this.config.name, host: this.#url.authority };
     progress.error = error;
     if (error === "") {
       progress.accepted = due.accepted;
       progress.lastDelivery = "accepted";
       progress.failureCount = 0;
+      progress.namedMax = NAMED_MAX;
       logger.info("Delivered a notification", { ...fields, open: due.message.openCount });
     } else {
       progress.lastDelivery = "failed";
       progress.failureCount += 1;
+      if (TOO_LONG.has(statusCode)) {
+        progress.namedMax = Math.floor(Math.min(progress.namedMax, due.message.lines.length) / 2);
+      }
       progress.retryAtMs = platform.clock.now() + backoffMs(progress.failureCount, RETRY);
       logger.error("Failed to deliver a notification; will retry", { ...fields, error });
     }
   }
 
-  async #send(message: Message): Promise<WebhookResult> {
+  async #send(message: Message, namedMax = NAMED_MAX): Promise<WebhookResult> {
     const { platform, origin } = this.#options;
     const { wrap, errorOf } = this.#format;
     const { headers } = this.config;
-    const request = { url: this.#url, headers, json: wrap(message, origin()), errorOf };
+    const request = { url: this.#url, headers, json: wrap(message, origin(), namedMax), errorOf };
     const result = await callWebhook(platform, request, this.#closed.signal);
     this.#lastRequestEndedAtMs = platform.clock.now();
     return result;
@@ -175,6 +184,7 @@ const startProgress = (observation: Observation): Progress => ({
   lastDelivery: "none",
   error: "",
   failureCount: 0,
+  namedMax: NAMED_MAX,
   retryAtMs: -Infinity,
   isDelivering: false,
 });

@@ -1,3 +1,5 @@
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { expect, test } from "vitest";
 import { simPlatform } from "../../platform/sim/index.ts";
 import type { ChildRequest, CliHost } from "../base/command.ts";
@@ -40,3 +42,18 @@ test("refuses an unknown facility", async () => {
   const { host } = hostWithLogger();
   await expect(openSyslog("LOCAL9", host)).rejects.toThrow("invalid syslog facility: LOCAL9");
 });
+
+test.runIf(process.platform === "linux" && existsSync("/usr/bin/logger"))(
+  "the real logger makes one entry of a long record",
+  async () => {
+    const { host, started, written } = hostWithLogger();
+    const record = JSON.stringify({ "@level": "info", service: "é".repeat(8192) });
+    using syslog = await openSyslog("local3", host);
+    syslog.write(record);
+
+    const argv = [...(started[0]?.argv.slice(1) ?? []), "--no-act", "--stderr"];
+    const options = { input: written.join(""), encoding: "utf8" } as const;
+    const { stderr } = spawnSync("logger", [...argv, "--socket-errors=off"], options);
+    expect(stderr.replaceAll(/^<157>.*? consul\[\d+\]: /gm, "")).toBe(`${record}\n`);
+  },
+);

@@ -15,6 +15,11 @@ const SEVERITIES: Readonly<Record<string, number>> = {
   ERROR: 3,
 };
 const NOTICE = 5;
+/**
+ * The size at which `logger` splits a line, instead of its default of 1 KiB. The log shortens each
+ * value of a record, so records stay below this size, which still fits into a datagram.
+ */
+const ENTRY_MAX_BYTES = 128 * 1024;
 
 export interface Syslog extends Disposable {
   write(record: string): void;
@@ -31,7 +36,14 @@ export async function openSyslog(facility: string, host: CliHost): Promise<Syslo
     throw invalidConfig(`invalid syslog facility: ${facility}`);
   }
   const child = await startProgram(host, {
-    argv: ["logger", "--prio-prefix", "--tag", "consul", `--id=${host.platform.host.pid}`],
+    argv: [
+      "logger",
+      "--prio-prefix",
+      "--tag",
+      "consul",
+      `--id=${host.platform.host.pid}`,
+      `--size=${ENTRY_MAX_BYTES}`,
+    ],
     env: {},
     stdin: "open",
   });

@@ -432,7 +432,7 @@ export function repeatedIdWarnings(definitions: {
     const seen = new Set<string>();
     const repeated = new Set(ids.filter((id) => id !== "" && seen.size === seen.add(id).size));
     return [...repeated].map(
-      (id) => `more than one ${kind} has the ID ${goQuote(id)}: only the last one is registered`,
+      (id) => `more than one ${kind} has the ID ${goQuote(id)}: only the last one keeps it`,
     );
   };
   return [

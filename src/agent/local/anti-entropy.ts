@@ -31,7 +31,7 @@ import {
   type Removals,
 } from "./catalog-differences.ts";
 import { findDeniedServices } from "./denied-services.ts";
-import type { CheckEntry } from "./local-state.ts";
+import { displacedCheckId, type CheckEntry } from "./local-state.ts";
 import {
   isForbidden,
   isLasting,
@@ -330,6 +330,13 @@ export class AntiEntropy implements Disposable {
     const deregisterChecks = (ids: Iterable<string>): Promise<void> =>
       this.#syncAll(removedChecks, (id) => this.#deregister(info, "check", id), ids);
     await deregisterChecks(markSuccessors(state, checksToRemove));
+    // A service must have its check under the new ID before another service takes the old one.
+    const displaced = [...unsyncedChecks].filter((id) =>
+      id.endsWith(displacedCheckId("", state.checks.get(id)?.check.ServiceID ?? "")),
+    );
+    if (displaced.length > 0) {
+      await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id), displaced);
+    }
     await this.#syncAll(unsyncedServices, (id) => this.#registerService(info, id));
     await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id));
     await deregisterChecks(safeRemovalsOf(state, checksToRemove));

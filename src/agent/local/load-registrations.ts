@@ -8,10 +8,11 @@ import {
   checksOfService,
   sidecarDefinition,
   type CheckDefinition,
+  type HealthCheck,
   type ServiceDefinition,
 } from "../../model/index.ts";
 import type { LocalServices } from "./local-services.ts";
-import type { LocalState } from "./local-state.ts";
+import { displacedCheckId, type LocalState } from "./local-state.ts";
 import type { StoredRecord, RegistrationStore } from "./registration-store.ts";
 import { replaceLostChecks } from "./replace-lost-checks.ts";
 
@@ -37,12 +38,20 @@ export async function registerConfigured(
   });
   const serviceIds = new Set(definitions.map(({ ID, Name }) => ID || Name));
   const checks = [...definitions.flatMap(checksOfService), ...configured.checks];
-  const checkIds = new Set(checks.map(({ CheckID, Name }) => CheckID || Name));
+  // The key includes the service, because a check that the files have moved must leave the former.
+  const keyOf = (checkId: string, serviceId: string) => JSON.stringify([checkId, serviceId]);
+  const checkKeys = new Set(
+    checks.flatMap(({ CheckID, Name, ServiceID }) => [
+      keyOf(CheckID || Name, ServiceID),
+      keyOf(displacedCheckId(CheckID || Name, ServiceID), ServiceID),
+    ]),
+  );
   for (const [id, { origin }] of state.services) {
     if (origin === "config" && !serviceIds.has(id)) await services.deregisterService(id);
   }
-  for (const [id, { origin }] of state.checks) {
-    if (origin === "config" && !checkIds.has(id)) await services.deregisterCheck(id);
+  for (const [id, { origin, check }] of state.checks) {
+    const isRemoved = origin === "config" && !checkKeys.has(keyOf(id, check.ServiceID));
+    if (isRemoved) await services.deregisterCheck(id);
   }
   await registerConfiguredServices(services, configured);
   await registerConfiguredChecks(services, configured);
@@ -123,13 +132,22 @@ export async function restoreRegistrations({
   await registerConfiguredChecks(services, configured);
   for (const checks of groupByService(store.checks)) {
     for (const stored of checks) {
-      await restore(store, stored, state.checks.has(stored.id), () =>
+      await restore(store, stored, isReplaced(state, stored.record.check), () =>
         services.restoreCheck(stored.record),
       );
     }
     await store.finishRestore(checks, { services: [], checks: checks.map(({ id }) => id) });
   }
   await replaceLostChecks(services, state, store);
+}
+
+/**
+ * Returns whether a configured check replaces a stored one. It doesn't if they belong to different
+ * services, because the stored check's service would then count as healthy.
+ */
+function isReplaced(state: LocalState, { CheckID, ServiceID }: HealthCheck): boolean {
+  const owner = state.checks.get(CheckID)?.check.ServiceID;
+  return owner !== undefined && (["", ServiceID].includes(owner) || !state.services.has(ServiceID));
 }
 
 /**

@@ -27,7 +27,7 @@ import {
 import { runInBatches } from "../../platform/index.ts";
 import type { CheckRunners } from "./check-runners.ts";
 import { requireDistinctCheckIds, requireDistinctServiceIds } from "./id-spellings.ts";
-import type { Origin, ServiceEntry } from "./local-state.ts";
+import { displacedCheckId, type Origin, type ServiceEntry } from "./local-state.ts";
 import {
   prepareService,
   withDefaultTaggedAddresses,
@@ -78,6 +78,11 @@ interface RegisterCheckOptions extends Pick<RegisterServiceOptions, "callerToken
   readonly zeroDuration?: "0s" | "";
   /** Whether the agent had this check before its start, so that its ID cannot be refused. */
   readonly isLost?: boolean;
+}
+interface AddOptions extends Pick<RegisterCheckOptions, "zeroDuration"> {
+  readonly initial?: CheckDefinition["Status"];
+  /** The same check under its former ID, whose status and output continue. */
+  readonly resumed?: HealthCheck | undefined;
 }
 
 interface Registration extends PreparedService {
@@ -162,8 +167,7 @@ export class LocalServices {
     for (const warning of warnings) logger.warn(warning, { service: service.Service });
     state.putService(service, { token, origin, isSidecar });
     this.#options.memory?.put(service);
-    for (const check of checks) this.#addCheck(check, origin);
-    const changed = new Set(checks.map(({ CheckID }) => CheckID));
+    const changed = new Set(checks.flatMap((check) => this.#claimCheck(check, origin)));
     if (replaceExistingChecks) {
       for (const { check } of state.checksOfService(service.ID)) {
         if (changed.has(check.CheckID) || check.Type === "maintenance") continue;
@@ -207,8 +211,8 @@ export class LocalServices {
     requireCheckFits({ ...definition, CheckID });
     if (!isLost) requireDistinctCheckIds(this.#options, [CheckID], origin);
     if (origin === "api") this.#options.memory?.requireRoom([{ ...definition, CheckID }]);
-    this.#addCheck({ ...definition, CheckID }, origin, { zeroDuration });
-    await this.#saveAndSync([], [CheckID], callerToken);
+    const changed = this.#claimCheck({ ...definition, CheckID }, origin, { zeroDuration });
+    await this.#saveAndSync([], changed, callerToken);
   }
 
   async deregisterCheck(checkId: string, callerToken?: string): Promise<void> {
@@ -255,7 +259,7 @@ export class LocalServices {
     if (definition !== undefined) {
       this.#requireScriptsEnabled(definition, "api");
       const zeroDuration = [check.Interval, check.Timeout].includes("0s") ? "0s" : "";
-      this.#addCheck(definition, "api", { initial: "critical", zeroDuration });
+      this.#claimCheck(definition, "api", { initial: "critical", zeroDuration });
       return;
     }
     const { state, node } = this.#options;
@@ -338,26 +342,64 @@ export class LocalServices {
   }
 
   /**
+   * Adds a check, whose ID another service may be using. That service would count as healthy
+   * without its check, so it keeps the check under `displacedCheckId`. A refusal would lock out the
+   * apps that register with a new service ID and the same check ID after each crash.
+   *
+   * @returns the IDs of the checks that changed
+   */
+  #claimCheck(definition: CheckDefinition, origin: Origin, options: AddOptions = {}): string[] {
+    const { state, logger } = this.#options;
+    const { CheckID, ServiceID } = definition;
+    this.#serviceEntry(ServiceID);
+    const changed = [CheckID];
+
+    const taken = state.checks.get(CheckID);
+    const owner = taken?.check.ServiceID ?? "";
+    // A check of the node applies to all its services, so no service loses such a check.
+    if (taken?.definition !== undefined && owner !== "" && ![owner, ""].includes(ServiceID)) {
+      const id = displacedCheckId(CheckID, owner);
+      const note = `Service "${ServiceID}" has taken this check's ID, "${CheckID}". Give each service its own check ID.`;
+      const kept = { ...taken.definition, CheckID: id, Notes: note };
+      this.#removeCheck(CheckID);
+      changed.push(...this.#claimCheck(kept, taken.origin, { resumed: taken.check }));
+      logger.warn("Two services use the same check ID; give each its own", {
+        check: CheckID,
+        service: ServiceID,
+        other_service: owner,
+        other_check: id,
+      });
+    }
+
+    const displaced = state.checks.get(displacedCheckId(CheckID, ServiceID))?.check;
+    const resumed = displaced?.ServiceID === ServiceID ? displaced : undefined;
+    if (resumed !== undefined) {
+      this.#removeCheck(resumed.CheckID);
+      changed.push(resumed.CheckID);
+    }
+    this.#addCheck(definition, origin, { resumed, ...options });
+    return changed;
+  }
+
+  /**
    * Adds a check. One that already exists keeps its status and output until the next result. An
    * unchanged check of the configuration continues to run.
-   *
-   * @param zeroDuration shows an unset interval or timeout. In Consul, it is empty only for the
-   *   checks of a service definition.
    */
   #addCheck(
     definition: CheckDefinition,
     origin: Origin,
-    { initial = definition.Status, zeroDuration = "" } = {},
+    { initial = definition.Status, zeroDuration = "", resumed }: AddOptions,
   ): void {
     const { state, runners, node, store } = this.#options;
     const { CheckID, ServiceID } = definition;
     const instance = this.#serviceEntry(ServiceID);
     const entry = state.checks.get(CheckID);
-    const isNewTtl = entry === undefined && definition.TTL > 0;
+    const isNewTtl = entry === undefined && resumed === undefined && definition.TTL > 0;
     const saved = isNewTtl ? store.takeTtlState(CheckID) : undefined;
     const startsCritical =
       initial === "" || initial === "critical" || (isNewTtl && store.keepLapsedTtlState(CheckID));
-    const previous = entry?.check ?? (saved && { Status: saved.status, Output: saved.output });
+    const previous =
+      entry?.check ?? resumed ?? (saved && { Status: saved.status, Output: saved.output });
     // A registration can't set an output. Until the wrapper's first update, each start of an app
     // would look like a failure without a reason.
     const isStarting = isNewTtl && startsCritical && isProcessCheck(definition);

@@ -465,3 +465,7 @@ export async function waitForServiceChange(
   });
   await pause(clock, waitMs, AbortSignal.any([signal, changed.signal]));
 }
+
+/** Returns the ID under which a service keeps a check whose ID another service has taken. */
+export const displacedCheckId = (checkId: string, serviceId: string): string =>
+  `${checkId}@${serviceId}`;

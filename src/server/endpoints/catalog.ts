@@ -32,6 +32,7 @@ import {
   type ServiceRecord,
 } from "../state/index.ts";
 import { centralConfigKeyOf, withCentralConfig, withCentralConfigIndex } from "./central-config.ts";
+import { CheckOwners } from "./check-owners.ts";
 import { canReadInstance, canReadNode, unknownServiceOf } from "../access/index.ts";
 import {
   connectIndex,
@@ -110,6 +111,9 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
     requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
+    const owners = new CheckOwners(context.store.view());
+    const taken = Checks.map((check) => owners.set(check)).find(Boolean);
+    if (taken !== undefined && request.IsFromCaller) throw refused(taken);
 
     const result = await withAuthor(context, { isCallerUnknown: !request.IsFromCaller }).apply({
       type: "Register",

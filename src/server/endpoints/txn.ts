@@ -37,6 +37,7 @@ import {
   requireFewRepeatedTags,
 } from "./catalog.ts";
 import { expiringKeyFault, isExpiryCheck } from "./check-not-expiring.ts";
+import { CheckOwners } from "./check-owners.ts";
 import { expectedKeys, GET_OR_EMPTY, withoutGetOrEmpty } from "./get-or-empty.ts";
 import { metaOf, valueOf, withAuthor, type EndpointContext, type Handlers } from "./handler.ts";
 import { entryFault, expiryFault, replicatedKeyFault } from "./kv.ts";
@@ -76,8 +77,9 @@ export const txnHandlers: Handlers<"Txn"> = {
     }
 
     const applied = withoutIgnored(caller, Ops);
+    const owners = new CheckOwners(context.store.view());
     const refusals = applied.flatMap((op) => {
-      const What = unknownVerbOf(op) ?? partialIdFault(op);
+      const What = unknownVerbOf(op) ?? partialIdFault(op) ?? takenCheckFault(owners, op);
       return What === undefined ? [] : { OpIndex: Ops.indexOf(op), What };
     });
     if (refusals.length > 0) return { Results: null, Errors: refusals };
@@ -325,6 +327,13 @@ const partialIdFault = (op: TxnOp): string | undefined =>
  * Consul can contain records that cannot be written here.
  */
 const isDeletion = (verb: string): boolean => verb === "delete" || verb === "delete-cas";
+
+function takenCheckFault(owners: CheckOwners, { Node, Service, Check }: TxnOp): string | undefined {
+  if (Node !== null && isDeletion(Node.Verb)) owners.delete(Node.Node.Node);
+  if (Service !== null && isDeletion(Service.Verb)) owners.delete(Service.Node, Service.Service.ID);
+  if (Check !== null && isDeletion(Check.Verb)) owners.deleteCheck(Check.Check);
+  return isUpsert(Check) ? owners.set(Check.Check) : undefined;
+}
 
 function serviceFault({ Verb, Service }: NonNullable<TxnOp["Service"]>): string | undefined {
   if (Verb === "get") return undefined;

@@ -68,7 +68,7 @@ async function readWanCoordinates(api: ApiClient): Promise<FindCoordinate> {
   const datacenters = (await prefixErrors("Error getting coordinates", request)) ?? [];
   return (name) => {
     const dot = name.lastIndexOf(".");
-    const [node, datacenter] = [name.slice(0, dot), name.slice(dot + 1)];
+    const [node, datacenter] = [name.slice(0, dot), name.slice(dot + 1).toLowerCase()];
     return datacenters
       .filter(({ Datacenter }) => Datacenter === datacenter)
       .flatMap(({ Coordinates }) => Coordinates ?? [])

@@ -10,6 +10,9 @@ const PAIRS_MAX = 10_000;
 /** Matches the names of parameters whose values must appear neither in the log nor in errors. */
 export const SECRET_PARAMETER = /token|secret/i;
 
+/** The parameters that name a datacenter. Agents convert that name to lower case at their start. */
+const DATACENTER_PARAMETERS: ReadonlySet<string> = new Set(["dc", "datacenter", "compile-dc"]);
+
 export class Query {
   readonly #pairs: ReadonlyArray<readonly [name: string, value: string]>;
   constructor(pairs: ReadonlyArray<readonly [string, string]>) {
@@ -74,7 +77,8 @@ export function parseQuery(raw: string): Query | undefined {
     const name = unescapeQuery(equals === -1 ? part : part.slice(0, equals));
     const value = equals === -1 ? "" : unescapeQuery(part.slice(equals + 1));
     if (name === undefined || value === undefined || pairs.length === PAIRS_MAX) return undefined;
-    pairs.push([partOf(raw, name), partOf(raw, value)]);
+    const folded = DATACENTER_PARAMETERS.has(name) ? value.toLowerCase() : value;
+    pairs.push([partOf(raw, name), partOf(raw, folded)]);
   }
   // Consul prefers `datacenter` to its short form, wherever that is accepted.
   const datacenter = pairs.find(([name]) => name === "datacenter")?.[1] ?? "";

@@ -84,7 +84,7 @@ function toService(definition: ServiceDefinition): NodeService {
     SocketPath: definition.SocketPath,
     Weights: definition.Weights ?? DEFAULT_SERVICE.Weights,
     EnableTagOverride: definition.EnableTagOverride,
-    Proxy: withUpstreamTypes(definition.Proxy ?? ZERO_PROXY),
+    Proxy: withNormalUpstreams(definition.Proxy ?? ZERO_PROXY),
     Connect: { Native: definition.Connect?.Native ?? false },
     Locality: definition.Locality,
     AI: definition.AI,
@@ -94,11 +94,12 @@ function toService(definition: ServiceDefinition): NodeService {
   };
 }
 
-function withUpstreamTypes(proxy: ConnectProxyConfig): ConnectProxyConfig {
+function withNormalUpstreams(proxy: ConnectProxyConfig): ConnectProxyConfig {
   if (proxy.Upstreams === null) return proxy;
   const Upstreams = proxy.Upstreams.map((upstream) => ({
     ...upstream,
     DestinationType: upstream.DestinationType || "service",
+    Datacenter: upstream.Datacenter.toLowerCase(),
   }));
   return { ...proxy, Upstreams };
 }

@@ -14,7 +14,7 @@ export async function readTargetDatacenter(
   { flags }: CommandContext,
   api: ApiClient,
 ): Promise<string> {
-  if (flags.text("datacenter") !== "") return flags.text("datacenter").toLowerCase();
+  if (flags.text("datacenter") !== "") return flags.text("datacenter");
 
   const request = api.call("GET /v1/catalog/datacenters");
   const [own = ""] = (await prefixErrors("Error querying Consul agent", request)) ?? [];

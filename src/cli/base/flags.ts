@@ -30,7 +30,9 @@ export class CommandFlags {
     return this.#flags.has(name);
   }
   text(name: string): string {
-    return this.#flags.text(name) ?? "";
+    const value = this.#flags.text(name) ?? "";
+    // Agents convert the name of their datacenter to lower case.
+    return name === "datacenter" || name === "dc" ? value.toLowerCase() : value;
   }
   bool(name: string): boolean {
     return this.#flags.bool(name) ?? false;

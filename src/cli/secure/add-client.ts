@@ -68,7 +68,7 @@ Usage: rollcall secure add-client [options] NAME [DIRECTORY]
 
     const root = await findClusterDirectory(context, given);
     const { name, isRepeated } = await changeDirectory(platform, root, async (directory) => {
-      const datacenter = flags.text("datacenter").toLowerCase() || directory.primary;
+      const datacenter = flags.text("datacenter") || directory.primary;
       const prefix = prefixOf(directory, datacenter);
       requireUsable(await readAgentDirectory(disk, root, `${prefix}client`));
       const own = `${prefix}nodes/${lowercase}`;

@@ -72,12 +72,10 @@ Usage: rollcall secure add-datacenter [options] NAME SERVER-ADDRESS...
   async run(context) {
     const { args, flags, platform } = context;
     checkFlagOrder(args);
-    const [name, ...addresses] = args;
+    const [name, addresses] = [args[0]?.toLowerCase(), args.slice(1)];
     if (name === undefined) throw new Failure("Missing NAME argument");
     if (!DATACENTER_NAME.test(name)) {
-      throw new Failure(
-        `Invalid datacenter name ${quote(name)}: use lowercase letters, digits and hyphens`,
-      );
+      throw new Failure(`Invalid datacenter name ${quote(name)}: use letters, digits and hyphens`);
     }
     const servers = readServerAddresses(addresses);
     const plan: Plan = { name, servers, ssh: readSshDestinations(flags, servers) };

@@ -81,7 +81,7 @@ Usage: rollcall secure add-server [options] ADDRESS... [DIRECTORY]
     const root = await findClusterDirectory(context, hasDirectory ? last : undefined);
 
     const { servers, result } = await changeDirectory(platform, root, async (directory) => {
-      const datacenter = flags.text("datacenter").toLowerCase() || directory.primary;
+      const datacenter = flags.text("datacenter") || directory.primary;
       const [template] = serversOf(directory, datacenter);
       if (template === undefined) {
         throw new Failure(`${root} contains no servers for datacenter ${quote(datacenter)}.`);

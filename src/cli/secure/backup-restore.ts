@@ -73,7 +73,7 @@ async function restoreNewCluster(context: CommandContext): Promise<number> {
     throw new Failure("The -new-cluster flag requires -from, and can't be combined with -key.");
   }
   const choice = { from: flags.text("from"), name: args[0], keyFile: flags.text("key-file") };
-  const wanted = flags.text("datacenter").toLowerCase();
+  const wanted = flags.text("datacenter");
 
   if (flags.has("servers")) {
     const config = await prefixErrors("Error connecting to the server", readApiConfig(context));

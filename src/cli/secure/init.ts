@@ -90,7 +90,7 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
         dataDir,
         days,
         backups: flags.text("backups") || `${dataDir}/backups`,
-        datacenter: checkDatacenterName(flags.text("datacenter").toLowerCase() || "dc1"),
+        datacenter: checkDatacenterName(flags.text("datacenter") || "dc1"),
         domain: flags.text("domain") || "consul",
       };
       await createDirectory(platform, output, await createClusterFiles(platform, options));

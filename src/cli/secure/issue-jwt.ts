@@ -54,7 +54,7 @@ Usage: rollcall secure issue-jwt [options] NAME
 
     const root = await findClusterDirectory(context);
     const { directories } = await readDirectory(disk, root);
-    const shared = findSharedDirectory(directories, root, flags.text("datacenter").toLowerCase());
+    const shared = findSharedDirectory(directories, root, flags.text("datacenter"));
     const namesake = directories.find(
       ({ datacenter, setting }) =>
         datacenter === shared.datacenter && setting("node_name").toLowerCase() === node,

@@ -22,7 +22,9 @@ export function findRemovedDatacenter(
   { root, primary, datacenters, record }: ClusterDirectory,
   args: readonly string[],
 ): string | undefined {
-  const [name] = args.flatMap((given) => /^datacenters\/(.+)$/.exec(given)?.[1] ?? []);
+  const [name] = args.flatMap(
+    (given) => /^datacenters\/(.+)$/.exec(given)?.[1]?.toLowerCase() ?? [],
+  );
   if (name === undefined) return undefined;
   if (args.length > 1) throw new Failure(`Pass datacenters/${name} alone. Nothing was changed.`);
   if (name === primary) {

@@ -99,7 +99,12 @@ function servicesWithNonNullTags({ Services }: NodeServices): NodeServices["Serv
   return Services === null ? {} : mapValues(Services, withNonNullTags);
 }
 
-const fromCaller = (request: HttpRequest) => ({ Token: tokenOf(request), IsFromCaller: true });
+const fromCaller = <T extends { readonly Datacenter: string }>(request: HttpRequest, body: T) => ({
+  ...body,
+  Datacenter: body.Datacenter.toLowerCase(),
+  Token: tokenOf(request),
+  IsFromCaller: true,
+});
 
 async function register(request: HttpRequest): Promise<HttpResponse> {
   const body = await readRegistration(request);
@@ -107,13 +112,13 @@ async function register(request: HttpRequest): Promise<HttpResponse> {
   for (const check of [body.Check, ...(body.Checks ?? [])]) {
     if (check !== null) rejectHiddenSecrets(check);
   }
-  await request.context.delegate.call("Catalog.Register", { ...body, ...fromCaller(request) });
+  await request.context.delegate.call("Catalog.Register", fromCaller(request, body));
   return respond(doneBody(true));
 }
 
 async function deregister(request: HttpRequest): Promise<HttpResponse> {
   const { Address: _obsolete, ...body } = await readDeregistration(request);
-  await request.context.delegate.call("Catalog.Deregister", { ...body, ...fromCaller(request) });
+  await request.context.delegate.call("Catalog.Deregister", fromCaller(request, body));
   return respond(doneBody(true));
 }
 

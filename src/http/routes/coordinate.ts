@@ -77,7 +77,7 @@ const inSegment = ({ Coordinates }: Coordinates, segment: string): readonly Node
 
 async function update(request: HttpRequest): Promise<HttpResponse> {
   const body = await readUpdate(request);
-  const Datacenter = request.query.get("dc") || body.Datacenter;
+  const Datacenter = request.query.get("dc") || body.Datacenter.toLowerCase();
   const args = { ...body, Datacenter, Token: tokenOf(request) };
   await request.context.delegate.call("Coordinate.Update", args);
   return EMPTY_RESPONSE;

@@ -313,7 +313,7 @@ async function getAutopilotState(request: HttpRequest): Promise<HttpResponse> {
 }
 
 async function acceptSource(request: HttpRequest): Promise<HttpResponse> {
-  const From = request.query.get("from") ?? "";
+  const From = request.query.get("from").toLowerCase();
   if (From === "") throw badRequest("Missing the source datacenter: set ?from");
   await request.context.delegate.call("Operator.AcceptSource", { ...writeOptions(request), From });
   return EMPTY_RESPONSE;

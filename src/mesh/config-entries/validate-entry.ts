@@ -31,7 +31,7 @@ import { validateIngress, validateTerminating } from "./validate-gateway.ts";
 import { normalizeIntentions, validateIntentions, metaErrorsOf } from "../intentions/index.ts";
 import { normalizeJwtProvider, validateJwtProvider } from "./validate-jwt-provider.ts";
 import { validateMesh } from "./validate-mesh.ts";
-import { validateLocality, validateResolver } from "./validate-resolver.ts";
+import { normalizeResolver, validateLocality, validateResolver } from "./validate-resolver.ts";
 import { normalizeRouter, validateRouter } from "./validate-router.ts";
 import {
   normalizeHttpRoute,
@@ -61,7 +61,7 @@ const RULES: { readonly [K in ConfigEntryKind]?: Rules<ConfigEntryOf<K>> } = {
   },
   "service-router": { normalize: normalizeRouter, validate: validateRouter },
   "service-splitter": { normalize: normalizeSplitter, validate: validateSplitter },
-  "service-resolver": { validate: validateResolver },
+  "service-resolver": { normalize: normalizeResolver, validate: validateResolver },
   "ingress-gateway": {
     normalize: (entry) => ({
       ...entry,

@@ -8,6 +8,24 @@ const SUBSET_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const SUBSET_NAME_RULE =
   "must be 63 characters or fewer, begin or end with lower case alphanumeric characters, and contain lower case alphanumeric characters or '-' in between";
 
+/** Converts the names of datacenters to lower case, as agents do with their own. */
+export function normalizeResolver(entry: ServiceResolver): ServiceResolver {
+  const { Redirect, Failover } = entry;
+  const fold = <T extends { readonly Datacenter: string }>(target: T): T => ({
+    ...target,
+    Datacenter: target.Datacenter.toLowerCase(),
+  });
+  const failovers = Object.entries(Failover ?? {}).map(([subset, one]) => {
+    const Datacenters = one.Datacenters?.map((name) => name.toLowerCase()) ?? null;
+    return [subset, { ...one, Datacenters, Targets: one.Targets?.map(fold) ?? null }] as const;
+  });
+  return {
+    ...entry,
+    Redirect: Redirect && fold(Redirect),
+    Failover: Failover && Object.fromEntries(failovers),
+  };
+}
+
 export function validateResolver(entry: ServiceResolver): string | undefined {
   const { DefaultSubset, ConnectTimeout, RequestTimeout, LoadBalancer } = entry;
   for (const [name, { Filter }] of Object.entries(entry.Subsets ?? {})) {

@@ -9,7 +9,7 @@ import {
 } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { findUpdated, newId, missingRecord, requireLookupId, type RecordLookup } from "./acl-id.ts";
-import { findAll, policyLookup } from "./acl-links.ts";
+import { findAll, policyLookup, withLowerCaseDatacenters } from "./acl-links.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 
@@ -44,7 +44,7 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
     // This check is not in `checkPolicy`, because an undo must be able to restore any stored rules.
     requireUncutRules(given.Rules, known?.Rules);
     const ID = known?.ID ?? newId(context, (id) => acl.policy(id) !== undefined);
-    const policy = { ...given, ID, Syntax: 0 };
+    const policy = { ...withLowerCaseDatacenters(given), ID, Syntax: 0 };
     valueOf(await context.apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) })));
     return context.store.view().acl.policy(ID) ?? policy;
   },

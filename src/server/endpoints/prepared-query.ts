@@ -281,7 +281,9 @@ function failoverTargets(
   const others = datacenters.names().filter((name) => name !== datacenter);
   const names = [...others.slice(0, Math.max(0, NearestN)), ...(Datacenters ?? [])];
   const all = [...names.map((Datacenter) => ({ Datacenter, Peer: "" })), ...(Targets ?? [])];
-  const known = all.filter(({ Datacenter, Peer }) => Peer !== "" || others.includes(Datacenter));
+  const known = all
+    .map((one) => ({ ...one, Datacenter: one.Datacenter.toLowerCase() }))
+    .filter(({ Datacenter, Peer }) => Peer !== "" || others.includes(Datacenter));
   return [...new Map(known.map((one) => [keyOfTarget(one), one])).values()];
 }
 

@@ -270,8 +270,10 @@ export function datacenterForwardingDelegate(
   local: Delegate,
 ): Delegate {
   return {
-    call: (method, args, options = {}) => {
-      const { Datacenter = "" } = args;
+    call: (method, given, options = {}) => {
+      // Agents of Consul pass the name on as a user has typed it.
+      const Datacenter = given.Datacenter?.toLowerCase() ?? "";
+      const args = Datacenter === (given.Datacenter ?? "") ? given : { ...given, Datacenter };
       const isHere = Datacenter === "" || Datacenter === forwarding.datacenter;
       if (isHere) return local.call(method, args, options);
       let attemptCount = 0;

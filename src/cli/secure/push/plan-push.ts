@@ -52,7 +52,7 @@ export interface PushPlan extends Reading {
 export async function readRestore({ context, directory }: Push) {
   const location = context.flags.text("restore");
   const named = parseBackupName(basename(location));
-  const given = context.flags.text("datacenter").toLowerCase();
+  const given = context.flags.text("datacenter");
   const datacenter = given || (named?.datacenter ?? directory.primary);
   if (!directory.datacenters.includes(datacenter)) {
     throw new Failure(`${directory.root} has no datacenter ${datacenter}. Pass -datacenter.`);

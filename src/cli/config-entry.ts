@@ -24,6 +24,7 @@ import {
 } from "./base/command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "./base/flags.ts";
 import { unmarshalJson } from "./base/unmarshal-json.ts";
+import { formatLines } from "./output/lines.ts";
 
 const commonFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 const kindFlag = flag("text", "kind", "Kind of config entry, such as service-defaults.");
@@ -163,7 +164,7 @@ Usage: rollcall config list [options] -kind KIND
       `Error listing config entries for kind "${kind}"`,
       api.call("GET /v1/config/:kind", { path: kind, query }),
     );
-    for (const { Name } of entries ?? []) stdout(`${nameOf({ Kind: kind, Name })}\n`);
+    for (const { Name } of entries ?? []) stdout(formatLines([nameOf({ Kind: kind, Name })]));
     return 0;
   },
 };

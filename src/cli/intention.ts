@@ -30,6 +30,7 @@ import {
 import { flag, type CommandFlag } from "./base/flags.ts";
 import { formatTable } from "./output/table.ts";
 import { unmarshalJson } from "./base/unmarshal-json.ts";
+import { formatLines } from "./output/lines.ts";
 
 const requestFlags: readonly CommandFlag[] = [...clientFlags, ...serverFlags, ...scopeFlags];
 
@@ -338,7 +339,7 @@ Usage: rollcall intention match [options] SERVICE
     const by = flags.bool("source") ? "source" : "destination";
     const request = api.call("GET /v1/connect/intentions/match", { query: { by, name } });
     const matches = await prefixErrors("Error matching the connection", request);
-    for (const intention of matches?.[name] ?? []) stdout(`${describe(intention)}\n`);
+    for (const intention of matches?.[name] ?? []) stdout(formatLines([describe(intention)]));
     return 0;
   },
 };

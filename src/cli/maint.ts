@@ -5,6 +5,7 @@ import { createApiClient, readSelfIfAllowed, type ApiClient } from "./api/api-cl
 import { clientFlags } from "./base/client-flags.ts";
 import { prefixErrors, Failure, type Command, type CommandContext } from "./base/command.ts";
 import { flag } from "./base/flags.ts";
+import { formatLines } from "./output/lines.ts";
 
 const NODE_CHECK = "_node_maintenance";
 const SERVICE_CHECK_PREFIX = "_service_maintenance:";
@@ -66,9 +67,11 @@ async function listMaintenance(api: ApiClient, { stdout }: CommandContext): Prom
   const checks = await prefixErrors("Error querying checks", api.call("GET /v1/agent/checks"));
   for (const check of Object.values(checks ?? {})) {
     if (check.CheckID === NODE_CHECK) {
-      stdout(`Node:\n  Name:   ${check.Node}\n  Reason: ${check.Notes}\n\n`);
+      stdout(formatLines(["Node:", `  Name:   ${check.Node}`, `  Reason: ${check.Notes}`, ""]));
     } else if (check.CheckID.startsWith(SERVICE_CHECK_PREFIX)) {
-      stdout(`Service:\n  ID:     ${check.ServiceID}\n  Reason: ${check.Notes}\n\n`);
+      stdout(
+        formatLines(["Service:", `  ID:     ${check.ServiceID}`, `  Reason: ${check.Notes}`, ""]),
+      );
     }
   }
   return 0;

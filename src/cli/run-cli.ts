@@ -10,6 +10,7 @@ import { formatCommandUsage } from "./base/command-usage.ts";
 import { parseCommandFlags, type FlagLine } from "./base/flags.ts";
 import { formatGroupHelp, formatMainHelp } from "./help/main-help.ts";
 import { COMMANDS, GROUPS, UNSUPPORTED_COMMANDS } from "./registry.ts";
+import { filterOutput } from "./output/filter-output.ts";
 import { painterFor } from "./output/terminal.ts";
 
 const HELP = new Set(["-h", "-help", "--help"]);
@@ -22,9 +23,11 @@ const NO_SUCH_COMMAND = 127;
  * @param argv without the name of the program.
  * @returns the exit code
  */
-export async function runCli(argv: readonly string[], host: CliHost): Promise<number> {
+export async function runCli(argv: readonly string[], given: CliHost): Promise<number> {
+  const line = parseLine(argv);
+  const host = filterOutput(given, line.name);
   try {
-    return (await runAutocomplete(argv, host)) ?? (await dispatch(parseLine(argv), host));
+    return (await runAutocomplete(argv, host)) ?? (await dispatch(line, host));
   } catch (error) {
     return reportError(error, host);
   }
@@ -122,7 +125,7 @@ function unsupportedCommand(words: readonly string[]): string | undefined {
 }
 
 async function dispatch(line: Line, host: CliHost): Promise<number> {
-  if (line.wantsVersion) return runCli(["version"], host);
+  if (line.wantsVersion) return dispatch(parseLine(["version"]), host);
   const unsupported = unsupportedCommand([...(line.name?.split(" ") ?? []), ...line.rest]);
   if (unsupported !== undefined) {
     throw new Failure(

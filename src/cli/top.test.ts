@@ -18,7 +18,7 @@ test("prints rates, the missing servers and the possible error", async () => {
   });
   expect(requests).toMatchObject([{ request: "GET /v1/operator/top?by=source" }]);
   expect(stdout).toBe(`Source           Calls/s  Blocking/s  Bytes/s  Errors/s  Description
-10.0.0.12        900      0.2         180000   0         app-12?[2J
+10.0.0.12        900      0.2         180000   0         app-12\\u001b[2J
 Total            1000     0.2         180000   0
 Between servers  2.0      0           0        0
 

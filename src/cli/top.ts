@@ -4,7 +4,8 @@ import { createApiClient } from "./api/api-client.ts";
 import { clientFlags, serverFlags } from "./base/client-flags.ts";
 import { checkArgumentCount, Failure, prefixErrors, type Command } from "./base/command.ts";
 import { flag } from "./base/flags.ts";
-import { formatTable, printable } from "./output/table.ts";
+import { formatTable } from "./output/table.ts";
+import { inline } from "./output/lines.ts";
 
 export const top: Command = {
   name: "top",
@@ -53,7 +54,7 @@ function formatTop(top: Top, by: string): string {
   };
   const cells = (name: string, counts: TopCounts, description = ""): string[] => {
     const rates = [counts.Calls, counts.Blocking, counts.Bytes, counts.Errors].map(rate);
-    return [printable(name), ...rates, printable(description)];
+    return [name, ...rates, description];
   };
   const title = by.replace(/^./, (letter) => letter.toUpperCase());
   const table = formatTable([
@@ -66,7 +67,7 @@ function formatTop(top: Top, by: string): string {
     table.replaceAll(/ +$/gm, ""),
     "",
     `Recorded for ${(DurationMs / 1000).toFixed(1)}s on ${(Agents ?? []).join(", ")}`,
-    ...Object.entries(Missing ?? {}).map(([name, why]) => printable(`Missing: ${name}: ${why}`)),
+    ...Object.entries(Missing ?? {}).map(([name, why]) => inline(`Missing: ${name}: ${why}`)),
   ];
   if (MaxMissedCalls > 0) {
     lines.push(

@@ -34,7 +34,7 @@ test("prints the users of a service, and its verdict", async () => {
   });
   expect(requests).toMatchObject([{ request: "GET /v1/usage/service/payments?since=30d" }]);
   expect(stdout).toBe(`Node     Token                      Via  Last use     Days used
-app-12   checkout\\u{1b} (12345678)  API  now (watch)  30 of 30
+app-12   checkout\\u001b (12345678)  API  now (watch)  30 of 30
 batch-1  -                          DNS  6 days ago   4 of 30
 
 Used: service "payments" was looked up in the last 30d.

@@ -12,8 +12,8 @@ import {
   type Command,
 } from "./base/command.ts";
 import { flag, type CommandFlag } from "./base/flags.ts";
-import { printable } from "./output/difference.ts";
 import { formatTable } from "./output/table.ts";
+import { inline } from "./output/lines.ts";
 
 type Time = UsageReport["Now"];
 
@@ -44,7 +44,7 @@ export async function fetchLastUses(api: ApiClient): Promise<ReadonlyMap<string,
   const request = api.call("GET /v1/usage/list", { query: { kind: "token" } });
   const report = await prefixErrors("Error reading the usage", request);
   const describe = (one: UsageVerdict): string =>
-    printable(
+    inline(
       lastUseOf(one, report) + (one.Reason ? ` (may have been used since: ${one.Reason})` : ""),
     );
   return new Map(report.Verdicts?.map((one) => [one.Name, describe(one)]));
@@ -55,13 +55,11 @@ export const tableOf = (
   titles: readonly string[],
   rows: readonly (readonly string[])[],
 ): string[] =>
-  rows.length === 0
-    ? []
-    : [formatTable([titles, ...rows.map((row) => row.map(printable))]).replaceAll(/ +$/gm, ""), ""];
+  rows.length === 0 ? [] : [formatTable([titles, ...rows]).replaceAll(/ +$/gm, ""), ""];
 
 function footerOf({ RecordedSince, Servers, ServerCount, Gaps }: UsageReport): string[] {
   const servers = `${Servers?.length ?? 0} of ${ServerCount} servers`;
-  const gaps = (Gaps ?? []).map((gap) => `Gap: ${printable(gap)}`);
+  const gaps = (Gaps ?? []).map((gap) => `Gap: ${inline(gap)}`);
   return [`Recorded since ${dateOf(RecordedSince)} by ${servers}.`, ...gaps];
 }
 
@@ -102,7 +100,7 @@ function formatUses(report: UsageReport, since: string): string[] {
     unused: `Unused: ${name} was not ${used} in the last ${since}. Last ${use}: ${lastUseOf(verdict, report)}.`,
     unknown: `Unknown: ${name} has no recorded ${use} in the last ${since}, but may still be needed. ${Reason}`,
   }[Verdict];
-  return [...formatUseTable(report), printable(sentence), ...footerOf(report)];
+  return [...formatUseTable(report), inline(sentence), ...footerOf(report)];
 }
 
 function formatUnused(report: UsageReport, since: string): string[] {
@@ -122,7 +120,7 @@ function formatUnused(report: UsageReport, since: string): string[] {
   return [
     ...tableOf(["Verdict", "Kind", "Name", "Last use", "Description"], rows),
     `In the last ${since}: ${unused.length} unused, ${unknown.length} unknown, ${having("used").length} used.`,
-    ...[...reasons].map((reason) => `Unknown: ${printable(reason)}`),
+    ...[...reasons].map((reason) => `Unknown: ${inline(reason)}`),
     ...footerOf(report),
   ];
 }
@@ -152,7 +150,7 @@ function formatGraph(report: UsageReport): string[] {
  * boxes.
  */
 function formatDot(report: UsageReport): string[] {
-  const quote = (text: string): string => JSON.stringify(printable(text));
+  const quote = (text: string): string => JSON.stringify(text);
   const lines = (report.Edges ?? []).flatMap(({ FromKind, From, To }) => {
     const from = quote(FromKind === "node" ? `node ${From}` : From);
     return [

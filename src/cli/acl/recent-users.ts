@@ -4,8 +4,8 @@ import { messageOf, refused } from "../../errors/index.ts";
 import { deadlineSignal } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
-import { printable } from "../output/difference.ts";
 import { formatUseTable, lastUseOf, tableOf } from "../usage.ts";
+import { inline } from "../output/lines.ts";
 
 /** The report waits for every server, which must not hold up the revocation of a leaked token. */
 const TIMEOUT_MS = 5000;
@@ -65,7 +65,7 @@ export async function describeUsers(
     doubt: messageOf(signal.aborted ? signal.reason : error),
   }));
   if (count === 0) {
-    const warning = doubt && `Warning: this ${kind} may be in use. ${printable(doubt)}\n`;
+    const warning = doubt && `Warning: this ${kind} may be in use. ${inline(doubt)}\n`;
     return { warning, isUsed: false };
   }
 

@@ -4,6 +4,7 @@ import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import { flag, type CommandFlag, type CommandFlags } from "../base/flags.ts";
 import type { RecordKind } from "./record-kind.ts";
+import { inline } from "../output/lines.ts";
 
 export const formatFlag: CommandFlag = flag(
   "text",
@@ -62,7 +63,7 @@ export function formatField(
   value: string | number | boolean,
   columns = LABEL_COLUMNS,
 ): string {
-  return `${`${label}:`.padEnd(columns)}${value}`;
+  return `${`${label}:`.padEnd(columns)}${inline(String(value))}`;
 }
 
 interface Metadata {

@@ -45,6 +45,12 @@ export interface CliHost {
   ) => Promise<Planner>;
   readonly stdout: (output: string | Uint8Array) => void;
   readonly stderr: (text: string) => void;
+  /** The ways past the filter that `runCli` puts before `stdout` and `stderr`. */
+  readonly unfiltered?: Readonly<{
+    stdout: CliHost["stdout"];
+    /** Returns a text that the filter replaces with this escape sequence. */
+    mark: (sequence: string) => string;
+  }>;
   /** Returns the size of the terminal that shows an output, or undefined for a pipe or a file. */
   readonly terminalSize?: (output: OutputName) => TerminalSize | undefined;
   /** Returns whether both standard input and standard output are a terminal. */

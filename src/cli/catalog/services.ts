@@ -5,6 +5,7 @@ import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
 import { prefixErrors, checkArgumentCount, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { alignTabs } from "../output/table.ts";
+import { inline } from "../output/lines.ts";
 
 type Query = ReturnType<typeof nodeMetaQuery>;
 type TagsByService = ReadonlyMap<string, readonly string[]>;
@@ -45,7 +46,8 @@ Usage: rollcall catalog services [options]
     }
     const lines = [...services]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, tags]) => (flags.bool("tags") ? `${name}\t${tags.toSorted().join(",")}` : name));
+      .map(([name, tags]) => (flags.bool("tags") ? [name, tags.toSorted().join(",")] : [name]))
+      .map((cells) => cells.map(inline).join("\t"));
     stdout(`${alignTabs(lines.join("\n")).trimEnd()}\n`);
     return 0;
   },

@@ -6,8 +6,8 @@ import { basename, delimiter, dirname, isAbsolute, relative, sep } from "node:pa
 import { DISCOUNT_KEY, type Demo, type DemoState } from "../../demo/index.ts";
 import { VERSION } from "../../model/index.ts";
 import type { CliHost } from "../base/command.ts";
-import { printable } from "../output/table.ts";
-import { painterFor, styledTerminal, type Paint } from "../output/terminal.ts";
+import { control, painterFor, styledTerminal, type Paint } from "../output/terminal.ts";
+import { inline } from "../output/lines.ts";
 
 const WIDTH = 78;
 const MENU_COLUMN_WIDTH = 29;
@@ -89,7 +89,7 @@ export class DemoScreen {
   }
 
   printError(message: string): void {
-    this.print(`  ${this.#paint("red", "Failed:")} ${printable(message)}`);
+    this.print(`  ${this.#paint("red", "Failed:")} ${message}`);
   }
 
   /** Prints the keys for a terminal that cannot show the panel. */
@@ -129,7 +129,7 @@ export class DemoScreen {
   #formatServices({ services }: DemoState): string {
     const texts = services.map(({ name, passing, total }) => {
       const color = passing === total ? "green" : passing === 0 ? "red" : "yellow";
-      return `${printable(name)} ${this.#paint(color, `${passing}/${total}`)}`;
+      return `${inline(name)} ${this.#paint(color, `${passing}/${total}`)}`;
     });
     return texts.join("  ");
   }
@@ -137,7 +137,7 @@ export class DemoScreen {
   #formatOrders({ shop }: Demo): string {
     const { servedCount, failedCount, last } = shop.orders;
     const failed = this.#paint(failedCount === 0 ? "plain" : "red", `${failedCount} failed`);
-    const latest = last && printable(`${last.total}, ${last.products}, ${last.payments}`);
+    const latest = last && inline(`${last.total}, ${last.products}, ${last.payments}`);
     return `${servedCount} served, ${failed}. Last: ${latest ?? this.#paint("red", "failed")}`;
   }
 
@@ -160,8 +160,9 @@ export class DemoScreen {
     // A terminal puts the last character of a cut line into its last column, where a digit could
     // turn "2/2" into "2/1". So each line ends with a space.
     const padded = panel.map((line) => `${line} `);
-    const below = panel.length > 0 ? WRAP_OFF + join(padded) + WRAP_ON : "";
-    this.#cli.stdout(eraseLines(this.#panel.length) + join(lines) + below);
+    const own = (sequence: string): string => control(this.#cli, sequence);
+    const below = panel.length > 0 ? own(WRAP_OFF) + join(padded) + own(WRAP_ON) : "";
+    this.#cli.stdout(own(eraseLines(this.#panel.length)) + join(lines) + below);
     this.#panel = panel;
   }
 }

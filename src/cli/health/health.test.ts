@@ -92,7 +92,7 @@ test("shows only a rollout's problem to a caller that can't read the keys", asyn
     { Status: "passing" },
     runMeta("app/", "old", { [RUN_META.problem]: "rejected by\u001b x" }),
   );
-  expect((await run("health web")).stdout).toContain("Settings app/: rejected by? x\n");
+  expect((await run("health web")).stdout).toContain("Settings app/: rejected by\\u001b x\n");
 });
 
 test("lists services and instances, worst first, without control characters", async () => {
@@ -101,12 +101,12 @@ test("lists services and instances, worst first, without control characters", as
     exitCode: 0,
     stderr: "",
     stdout: `Service  Status    Passing  Reason
-web      critical  1 of 2   ready: disk?[2J full
+web      critical  1 of 2   ready: disk\\u001b[2J full
 consul   passing   1 of 1
 `,
   });
   expect((await run("health web")).stdout).toBe(`Instance  Status    Node  Address      Reason
-web-2     critical  app   10.0.0.1:80  ready: disk?[2J full
+web-2     critical  app   10.0.0.1:80  ready: disk\\u001b[2J full
 web-1     passing   app   10.0.0.1:80
 `);
   expect(await run("health wbe")).toMatchObject({

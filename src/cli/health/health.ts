@@ -14,8 +14,8 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { formatTable, printable } from "../output/table.ts";
-import { painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
+import { formatTable } from "../output/table.ts";
+import { control, painterFor, styledTerminal, type Paint, type Style } from "../output/terminal.ts";
 import { formatQueryAnswers, readQueryAnswers } from "./query-answers.ts";
 import {
   readHealth,
@@ -23,6 +23,7 @@ import {
   type HealthRequest,
   type HealthResult,
 } from "./read-health.ts";
+import { inline } from "../output/lines.ts";
 
 /**
  * The wait time of blocking queries. It is short, because a new fault of an agent or a sidecar does
@@ -158,9 +159,9 @@ function printUpdate(context: CommandContext, update: HealthReport | string): vo
   const { flags, stdout, stderr } = context;
   const isJson = flags.text("format") === "json";
   const terminal = isJson ? undefined : styledTerminal(context, "stdout");
-  if (terminal !== undefined) stdout(CLEAR_SCREEN);
+  if (terminal !== undefined) stdout(control(context, CLEAR_SCREEN));
   if (typeof update === "string") {
-    return stderr(`${ERROR_PREFIX}: ${printable(update)}. Trying again.\n`);
+    return stderr(`${ERROR_PREFIX}: ${inline(update)}. Trying again.\n`);
   }
   if (isJson) return stdout(`${JSON.stringify(update)}\n`);
 
@@ -171,7 +172,7 @@ function printUpdate(context: CommandContext, update: HealthReport | string): vo
   const shown = lines.slice(0, Math.max(2, terminal.rows - 3));
   const rest = shown.length < lines.length ? `… and ${lines.length - shown.length} more` : "";
   const screen = [...shown, rest, "Watching for changes. Press Ctrl-C to stop."];
-  stdout(`${WRAP_OFF}${screen.join("\n")}${WRAP_ON}\n`);
+  stdout(`${control(context, WRAP_OFF)}${screen.join("\n")}${control(context, WRAP_ON)}\n`);
 }
 
 const STATUS_STYLES: Readonly<Record<Status, Style>> = {
@@ -223,13 +224,10 @@ function formatStatuses(report: HealthReport, paint: Paint): readonly string[] {
   const { headings, rows } = tableOf(report);
   if (rows.length === 0) return explainEmpty(report);
 
-  const table = formatTable(
-    [headings, ...rows.map((cells) => cells.map(printable))],
-    (cell, row, column) => {
-      if (row === 0) return paint("bold", cell);
-      return column === 1 ? paint(STATUS_STYLES[cell as Status], cell) : cell;
-    },
-  );
+  const table = formatTable([headings, ...rows], (cell, row, column) => {
+    if (row === 0) return paint("bold", cell);
+    return column === 1 ? paint(STATUS_STYLES[cell as Status], cell) : cell;
+  });
   const lines = [
     ...table.split("\n").map((line) => line.trimEnd()),
     ...formatRollouts(report, paint),
@@ -242,8 +240,8 @@ function formatRollouts(report: HealthReport, paint: Paint): readonly string[] {
   if ("Services" in report || report.Rollouts === undefined) return [];
 
   const lines = report.Rollouts.flatMap(({ Prefixes, State, Text, Notes }) => {
-    const line = printable(`Settings ${Prefixes.join(", ")}: ${Text}`);
-    const notes = Notes.map((note) => paint("yellow", `  ${printable(note)}`));
+    const line = inline(`Settings ${Prefixes.join(", ")}: ${Text}`);
+    const notes = Notes.map((note) => paint("yellow", `  ${inline(note)}`));
     return [isHalted({ state: State }) ? paint("yellow", line) : line, ...notes];
   });
   return ["", ...lines];

@@ -3,7 +3,7 @@ import { RollcallError } from "../../errors/index.ts";
 import { foldCase, parseQueryName } from "../../model/index.ts";
 import { deadlineSignal, type Clock } from "../../platform/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
-import { formatTable, printable } from "../output/table.ts";
+import { formatTable } from "../output/table.ts";
 import type { Paint } from "../output/terminal.ts";
 import { describeAnswer, executeQuery, listQueries } from "../query/stored-queries.ts";
 
@@ -81,7 +81,7 @@ export function formatQueryAnswers(
 ): readonly string[] {
   if (answers.length === 0) return [];
 
-  const rows = answers.map(({ Name, Answer }) => [Name, Answer].map(printable));
+  const rows = answers.map(({ Name, Answer }) => [Name, Answer]);
   const style = (cell: string, row: number): string => (row === 0 ? paint("bold", cell) : cell);
   return formatTable([["Query", "Answer"], ...rows], style).split("\n");
 }

@@ -37,21 +37,21 @@ test("history prints each difference, also of values that were replaced since", 
   const { output } = await lab.run("history -diff app/");
   expect(output.replaceAll(/\d{4}-\S+Z/g, "TIME")).toMatchInlineSnapshot(`
     "Index  Time                  Kind  Action   Name           Author   Details
-    7      TIME  key   deleted  app/\\u{1b}[2J  from n1
+    7      TIME  key   deleted  app/\\u001b[2J  from n1
       - x
-    6      TIME  key   created  app/\\u{1b}[2J  from n1
+    6      TIME  key   created  app/\\u001b[2J  from n1
       + x
     5      TIME  key   changed  app/a          from n1
       - (flags 18446744073709551615)
       - one
-      - \\u{1b}[2J\\u{9b}
+      - \\u001b[2J\\u009b
       + (2 bytes of binary data)
       + ff1b
     4      TIME  key   changed  app/a          from n1
       + (flags 18446744073709551615)
         one
       - two
-      + \\u{1b}[2J\\u{9b}
+      + \\u001b[2J\\u009b
     3      TIME  key   created  app/a          from n1
       + one
       + two
@@ -60,7 +60,7 @@ test("history prints each difference, also of values that were replaced since", 
     "
   `);
   expect((await lab.run(`history -diff -request=${index}`)).output).toContain(
-    "  - two\n  + \\u{1b}",
+    "  - two\n  + \\u001b",
   );
   const json = await lab.run("history -diff -format=json -limit=3 app/");
   expect(json.output).toContain('"Flags": 18446744073709551615');

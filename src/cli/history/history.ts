@@ -21,7 +21,8 @@ import {
 import { flag } from "../base/flags.ts";
 import { readKey } from "../api/kv-api.ts";
 import { formatTable } from "../output/table.ts";
-import { formatDifference, linesOf, printable } from "../output/difference.ts";
+import { formatDifference, linesOf } from "../output/difference.ts";
+import { formatLines } from "../output/lines.ts";
 
 type Query = QueryOf<"GET /v1/history">;
 
@@ -108,7 +109,7 @@ Usage: rollcall history [options] [PREFIX]
     for (const [at, line] of table.split("\n").entries()) {
       stdout(`${line.trimEnd()}\n${differences[at - 1] ?? ""}`);
     }
-    stdout(`\n${[...describeSource(found)].map(printable).join("\n")}\n`);
+    stdout(`\n${formatLines([...describeSource(found)])}`);
     return 0;
   },
 };
@@ -167,7 +168,7 @@ function cellsOf(row: StateChange): readonly string[] {
     Count > 0 ? `${Name}* (${Count} ${Kind === "key" ? "keys" : "changes"})` : Name,
     author.filter(Boolean).join(" ") || "-",
     details.filter(Boolean).join(", "),
-  ].map(printable);
+  ];
 }
 
 function* describeSource({ Server, Since, Gaps, Next }: HistoryPage): Generator<string> {

@@ -12,7 +12,7 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { printable } from "../output/difference.ts";
+import { formatLines, inline } from "../output/lines.ts";
 
 /** The longest time for which the command waits for servers that are still working. */
 const WAIT_MAX_MS = 600_000;
@@ -113,7 +113,7 @@ async function purgeKeys(
   const response = await api.request("PUT /v1/history/purge", { query });
   if (response.status === 404) return "The agent doesn't support purging keys. Upgrade it first";
   if (response.status !== 200 && response.body.includes("doesn't support purging keys")) {
-    return printable(response.body.trim());
+    return response.body.trim();
   }
 
   let status = response.value();
@@ -130,7 +130,7 @@ function requirePurged({ Servers }: PurgeStatus): void {
   const missing = (Servers ?? []).filter(({ Status }) => Status !== "purged");
   if (missing.length === 0) return;
   const lineOf = (server: ServerPurge): string =>
-    printable(`  ${server.Name}: ${server.Error || "it is still working"}`);
+    inline(`  ${server.Name}: ${server.Error || "it is still working"}`);
   throw new Failure(
     `Error! These servers haven't purged yet:\n${missing.map(lineOf).join("\n")}\n` +
       "They finish by themselves once they can. Run the command again to confirm that.",
@@ -138,7 +138,7 @@ function requirePurged({ Servers }: PurgeStatus): void {
 }
 
 const nameOf = ({ key, recurse }: Target): string =>
-  printable(recurse ? (key === "" ? "all keys" : `the keys under ${key}`) : key);
+  inline(recurse ? (key === "" ? "all keys" : `the keys under ${key}`) : key);
 
 function describeCurrent(target: Target, count: number): string {
   if (count === 0) return "";
@@ -160,5 +160,5 @@ function describeCopies({ Servers, OtherDatacenters }: PurgeStatus): string {
     "other keys that have or had the same values, for example after a copy or a move",
     "snapshots and exports that you saved, and settings that apps saved",
   ];
-  return `These may still have the values:\n${lines.map((line) => `  ${printable(line)}\n`).join("")}`;
+  return `These may still have the values:\n${formatLines(lines.map((line) => `  ${line}`))}`;
 }

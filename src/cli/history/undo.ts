@@ -11,9 +11,9 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { printable } from "../output/difference.ts";
 import { formatNotes, formatStep, showsValues, valuesFlag } from "../plan/format-plan.ts";
 import { applyPlan, connectPlanner, orRefusal } from "../plan/run-plan.ts";
+import { inline } from "../output/lines.ts";
 
 export const undoFlags = [
   flag(
@@ -124,6 +124,6 @@ async function printSteps(context: CommandContext, api: ApiClient, plan: UndoPla
     if (isUsed) context.stderr(warning);
   }
   for (const name of plan.skipped) {
-    context.stdout(`Skip ${printable(name)}: it is locked or has changed\n`);
+    context.stdout(`Skip ${inline(name)}: it is locked or has changed\n`);
   }
 }

@@ -5,10 +5,10 @@ import { withoutLeadingSlash } from "../api/kv-api.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { checkArgumentCount, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { printable } from "../output/difference.ts";
 import { formatNotes, formatStep } from "../plan/format-plan.ts";
 import { applyPlan, connectPlanner, orRefusal } from "../plan/run-plan.ts";
 import { formatCount } from "./sync/key-folder.ts";
+import { inline } from "../output/lines.ts";
 
 const FLAGS = [
   ...clientFlags,
@@ -82,7 +82,7 @@ async function transferKeys(context: CommandContext, job: "copy" | "move"): Prom
   stdout(`Success! ${verb} ${formatCount(countKeys(done), "key")} to: ${target}\n`);
   if (job === "move") {
     stderr(
-      `The history still has the moved values under the old name. To erase them, run: rollcall history purge ${options.recurse ? "-recurse " : ""}${printable(source)}\n`,
+      `The history still has the moved values under the old name. To erase them, run: rollcall history purge ${options.recurse ? "-recurse " : ""}${inline(source)}\n`,
     );
   }
   return 0;

@@ -1,11 +1,12 @@
 /** `rollcall kv diff`: compares the keys under two prefixes. */
-import { compareKeys, encodeKeyText } from "../../encoding/go/index.ts";
+import { compareKeys } from "../../encoding/go/index.ts";
 import { sameBytes, type DirEntry } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
 import { readEntries } from "./key-pages.ts";
 import { withoutLeadingSlash } from "../api/kv-api.ts";
+import { formatLines } from "../output/lines.ts";
 
 /** The exit code if there are differences. */
 const DIFFERENT = 2;
@@ -39,7 +40,7 @@ Usage: rollcall kv diff [options] PREFIX OTHER_PREFIX
       { prefix: second, entries: readEntries(api, second) },
     ] as const;
     for await (const { sign, name } of compareEntries(...sides)) {
-      stdout(encodeKeyText(`${sign} ${name === "" ? "(the prefix itself)" : name}\n`));
+      stdout(formatLines([`${sign} ${name === "" ? "(the prefix itself)" : name}`]));
       exitCode = DIFFERENT;
     }
     return exitCode;

@@ -7,6 +7,7 @@ import { prefixErrors, Failure, checkArgumentCount, type Command } from "../base
 import { flag } from "../base/flags.ts";
 import { listKeys, readKey, readPrefix, withoutLeadingSlash } from "../api/kv-api.ts";
 import { alignTabs } from "../output/table.ts";
+import { inline } from "../output/lines.ts";
 
 export const kvGet: Command = {
   name: "kv get",
@@ -50,7 +51,7 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
     }
     using api = await createApiClient(context);
     const errorPrefix = "Error querying Consul agent";
-    const print = (text: string): void => stdout(encodeKeyText(`${text}\n`));
+    const print = (text: string): void => stdout(`${text}\n`);
     const valueOf = ({ Value }: DirEntry): string => {
       const bytes = Value ?? new Uint8Array();
       return flags.bool("base64") ? encodeBase64(bytes) : decodeKeyText(bytes);
@@ -59,24 +60,28 @@ Usage: rollcall kv get [options] [KEY_OR_PREFIX]
     if (!hasValues && !flags.bool("recurse")) {
       const separator = flags.has("separator") ? flags.text("separator") : "/";
       const keys = await prefixErrors(errorPrefix, listKeys(api, key, separator));
-      for (const found of keys) print(found);
+      for (const found of keys) print(inline(found));
       return 0;
     }
     if (flags.bool("recurse")) {
       const { entries } = await prefixErrors(errorPrefix, readPrefix(api, key));
+      // In a terminal, the later lines of a value must not look like other keys.
+      const lineBreak = context.terminalSize?.("stdout") === undefined ? "\n" : "\n  | ";
       for (const [index, entry] of entries.entries()) {
+        const value = hasValues ? valueOf(entry).replaceAll("\n", lineBreak) : undefined;
         if (!flags.bool("detailed")) {
-          print(hasValues ? `${entry.Key}:${valueOf(entry)}` : entry.Key);
+          print(inline(entry.Key) + (value === undefined ? "" : `:${value}`));
           continue;
         }
         if (index > 0) print("");
-        print(formatDetails(entry, hasValues ? valueOf(entry) : undefined));
+        print(formatDetails(entry, value));
       }
       return 0;
     }
     const { entry } = await prefixErrors(errorPrefix, readKey(api, key));
     if (entry === undefined) throw new Failure(`Error! No key exists at: ${key}`);
-    print(flags.bool("detailed") ? formatDetails(entry, valueOf(entry)) : valueOf(entry));
+    if (flags.bool("detailed")) print(formatDetails(entry, valueOf(entry)));
+    else (context.unfiltered ?? context).stdout(encodeKeyText(`${valueOf(entry)}\n`));
     return 0;
   },
 };
@@ -85,7 +90,7 @@ function formatDetails(entry: DirEntry, value: string | undefined): string {
   const rows = [
     ["CreateIndex", entry.CreateIndex],
     ["Flags", entry.Flags],
-    ["Key", entry.Key],
+    ["Key", inline(entry.Key)],
     ["LockIndex", entry.LockIndex],
     ["ModifyIndex", entry.ModifyIndex],
     ["Session", entry.Session === "" ? "-" : entry.Session],

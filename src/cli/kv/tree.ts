@@ -1,11 +1,11 @@
 /** `rollcall kv tree`: prints keys as a tree. */
-import { encodeKeyText } from "../../encoding/go/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { checkArgumentCount, Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { readNames } from "./key-pages.ts";
 import { withoutLeadingSlash } from "../api/kv-api.ts";
+import { formatLines } from "../output/lines.ts";
 
 export const kvTree: Command = {
   name: "kv tree",
@@ -30,7 +30,7 @@ Usage: rollcall kv tree [options] [PREFIX]
     const prefix = withoutLeadingSlash(args[0] ?? "");
     const depthMax = Number(flags.uint("depth")) || Infinity;
     using api = await createApiClient(context);
-    const print = (line: string): void => stdout(encodeKeyText(`${line}\n`));
+    const print = (line: string): void => stdout(formatLines([line]));
     let count = 0;
     for await (const line of treeLines(readNames(api, prefix), prefix, depthMax)) {
       count += 1;

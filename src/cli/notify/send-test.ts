@@ -2,7 +2,6 @@
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { Failure, prefixErrors, type Command } from "../base/command.ts";
-import { printable } from "../output/table.ts";
 
 export const notifyTest: Command = {
   name: "notify test",
@@ -40,7 +39,7 @@ Usage: rollcall notify test [options]
         Error === ""
           ? `delivered by ${Server} (status ${StatusCode})`
           : `not delivered by ${Server}: ${Error}`;
-      context.stdout(`${printable(`${Name}: ${result}`)}\n`);
+      context.stdout(`${Name}: ${result}\n`);
     }
     return Receivers.every(({ Error }) => Error === "") ? 0 : 1;
   },

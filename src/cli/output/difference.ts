@@ -1,7 +1,8 @@
-/** Prints how a value differs from another, safely for a terminal. */
+/** Prints how a value differs from another. */
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { diffArrays } from "diff";
+import { inline } from "./lines.ts";
 
 /**
  * The maximum number of removed and added lines in a difference. A value with more is shown as
@@ -10,10 +11,6 @@ import { diffArrays } from "diff";
 const CHANGED_LINES_MAX = 2000;
 const CONTEXT_LINES = 2;
 const HEXADECIMAL_MAX_BYTES = 256;
-
-/** Escapes the characters that control a terminal or change the direction of text. */
-export const printable = (text: string): string =>
-  text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (one) => `\\u{${one.codePointAt(0)?.toString(16)}}`);
 
 /** Returns the lines of a value: none for undefined. */
 export function linesOf(value: Uint8Array | undefined, flags = 0n): readonly string[] {
@@ -39,9 +36,7 @@ export function formatDifference(before: readonly string[], after: readonly stri
       .some((line) => line[0] !== " "),
   );
   return marked
-    .map((line, at) =>
-      isShown[at] ? `  ${printable(line)}\n` : isShown[at - 1] ? "    ...\n" : "",
-    )
+    .map((line, at) => (isShown[at] ? `  ${inline(line)}\n` : isShown[at - 1] ? "    ...\n" : ""))
     .join("");
 }
 

@@ -1,6 +1,6 @@
 /** A line on stderr that shows the progress of a long command. Only a terminal gets it. */
 import type { CliHost } from "../base/command.ts";
-import { styledTerminal } from "./terminal.ts";
+import { control, styledTerminal } from "./terminal.ts";
 
 /** The time between updates. Work that ends before the first update shows nothing. */
 const UPDATE_MS = 200;
@@ -46,14 +46,14 @@ export class Progress implements Disposable {
 
   /** Prints whole lines to stdout, above the progress. */
   print(lines: string): void {
-    if (this.#isShown) this.#host.stderr(ERASE_LINE);
+    if (this.#isShown) this.#host.stderr(control(this.#host, ERASE_LINE));
     this.#host.stdout(lines);
     if (this.#isShown) this.#draw();
   }
 
   [Symbol.dispose](): void {
     this.#timer?.[Symbol.dispose]();
-    if (this.#isShown) this.#host.stderr(ERASE_LINE);
+    if (this.#isShown) this.#host.stderr(control(this.#host, ERASE_LINE));
   }
 
   #schedule(): void {
@@ -67,7 +67,8 @@ export class Progress implements Disposable {
     const seconds = Math.floor((this.#host.platform.clock.now() - this.#startedAtMs) / 1000);
     // A line that wraps could not be erased.
     const { columns = 80 } = this.#host.terminalSize?.("stderr") ?? {};
-    this.#host.stderr(ERASE_LINE + `${this.#text} (${seconds} s)`.slice(0, columns - 1));
+    const line = `${this.#text} (${seconds} s)`.slice(0, columns - 1);
+    this.#host.stderr(control(this.#host, ERASE_LINE) + line);
     this.#isShown = true;
   }
 }

@@ -3,6 +3,8 @@
  * aligns text with tabs, as Go's text/tabwriter does: tabs and newlines inside values change the
  * alignment there too.
  */
+import { escapeUnsafe } from "./filter-output.ts";
+import { inline } from "./lines.ts";
 
 /**
  * Aligns cells to the left, with two spaces between columns, and without a newline at the end.
@@ -13,30 +15,25 @@ export function formatTable(
   rows: readonly (readonly string[])[],
   style: (cell: string, row: number, column: number) => string = (cell) => cell,
 ): string {
-  const cells = rows.map((row) => row.map((cell) => cell.trim()));
+  const cells = rows.map((row) => row.map((cell) => inline(cell.trim())));
   const widths: number[] = [];
   for (const row of cells) {
     for (const [column, cell] of row.entries()) {
-      widths[column] = Math.max(widths[column] ?? 0, widthOf(cell));
+      widths[column] = Math.max(widths[column] ?? 0, shownWidthOf(cell));
     }
   }
   return cells
     .map((row, at) =>
       row
         .map((cell, column) => {
-          const gap = column === row.length - 1 ? 0 : (widths[column] ?? 0) + 2 - widthOf(cell);
+          const gap =
+            column === row.length - 1 ? 0 : (widths[column] ?? 0) + 2 - shownWidthOf(cell);
           return style(cell, at, column) + " ".repeat(gap);
         })
         .join(""),
     )
     .join("\n");
 }
-
-/**
- * Replaces control characters. Other users choose names and outputs of checks, and must not control
- * the terminal.
- */
-export const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Cf}]/gu, "?");
 
 /** Spaces after the widest cell of a column. */
 const TAB_PADDING = 6;
@@ -81,6 +78,8 @@ function widthOf(text: string): number {
   for (const _rune of text) width += 1;
   return width;
 }
+
+const shownWidthOf = (cell: string): number => widthOf(escapeUnsafe(cell));
 
 function pad(cell: string, width: number): string {
   return cell + " ".repeat(Math.max(0, width - widthOf(cell)));

@@ -11,6 +11,10 @@ export function styledTerminal(cli: CliHost, output: OutputName): TerminalSize |
   return cli.terminalSize?.(output);
 }
 
+/** Returns an escape sequence of Rollcall's own, in the form that passes the output's filter. */
+export const control = (cli: CliHost, sequence: string): string =>
+  cli.unfiltered?.mark(sequence) ?? sequence;
+
 /** The parameters of "Select Graphic Rendition" in ECMA-48. */
 const STYLES = { plain: 0, bold: 1, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36 };
 export type Style = keyof typeof STYLES;
@@ -19,5 +23,6 @@ export type Paint = (style: Style, text: string) => string;
 /** Returns a function that styles text for an output, or that leaves it unchanged. */
 export function painterFor(cli: CliHost, output: OutputName): Paint {
   if (styledTerminal(cli, output) === undefined) return (_style, text) => text;
-  return (style, text) => `\u001b[${STYLES[style]}m${text}\u001b[0m`;
+  return (style, text) =>
+    control(cli, `\u001b[${STYLES[style]}m`) + text + control(cli, "\u001b[0m");
 }

@@ -3,7 +3,8 @@ import type { Plan, PlanStep } from "@rollcall/client";
 import { formatTime, timeAt } from "../../encoding/go/index.ts";
 import type { CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { formatDifference, linesOf, printable } from "../output/difference.ts";
+import { formatDifference, linesOf } from "../output/difference.ts";
+import { formatLines, inline } from "../output/lines.ts";
 
 export const valuesFlag = flag(
   "bool",
@@ -22,7 +23,7 @@ export function formatStep(
 ): string {
   const { kind, name, current, restored, currentFlags, restoredFlags, restoredExpiresAt } = step;
   const expiry = restoredExpiresAt ? ` (expires ${formatTime(timeAt(restoredExpiresAt))})` : "";
-  const title = `${restored === undefined ? "Delete" : style.verb} ${kind} ${printable(name)}${expiry}\n`;
+  const title = `${restored === undefined ? "Delete" : style.verb} ${kind} ${inline(name)}${expiry}\n`;
   if (!style.showsValues) return title;
   return title + formatDifference(linesOf(current, currentFlags), linesOf(restored, restoredFlags));
 }
@@ -31,5 +32,5 @@ export function formatStep(
 export function formatNotes({ warnings, leftOut, steps }: Plan): string {
   // Without steps there is nothing to confirm, and the result lists the same records.
   const missing = steps.length > 0 ? leftOut.map(({ message }) => `Left out: ${message}.`) : [];
-  return [...warnings, ...missing].map((line) => `${printable(line)}\n`).join("");
+  return formatLines([...warnings, ...missing]);
 }

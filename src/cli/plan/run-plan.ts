@@ -4,7 +4,7 @@ import type { ApiRequest } from "../../api/index.ts";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import type { ApiClient } from "../api/api-client.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
-import { printable } from "../output/difference.ts";
+import { inline } from "../output/lines.ts";
 
 const REPEAT = "Run the command again to see what is left.";
 const ADVICE: Readonly<Record<LeftOut["reason"], string>> = {
@@ -34,7 +34,7 @@ export function orRefusal<P extends Plan>(
 ): Promise<P> {
   return planning.catch((error: unknown) => {
     const next = advice[(error as { readonly reason?: string }).reason ?? ""] ?? "";
-    const text = `Cannot ${printable(job)}: ${describe(error)}`;
+    const text = `Cannot ${job}: ${describe(error)}`;
     throw new Failure(`Error! ${text}. Nothing was changed.${next}`);
   });
 }
@@ -59,19 +59,19 @@ export async function applyPlan(
     unknown: `The outcome of a write is unknown${done.length > 0 ? `. ${describeDone(done)} before it` : ""}`,
   }[outcome];
   const lines = [
-    `Error! ${printable(summary)}${error === undefined ? "" : `: ${describe(error)}`}. Left out:`,
-    ...leftOut.map(({ message }) => `  ${printable(message)}`),
+    `Error! ${summary}${error === undefined ? "" : `: ${describe(error)}`}. Left out:`,
+    ...leftOut.map(({ message }) => `  ${inline(message)}`),
     ...new Set(leftOut.map(({ reason }) => ADVICE[reason]).filter(Boolean)),
   ];
   throw new Failure(lines.join("\n"));
 }
 
 /**
- * Returns the printable message of an error. If the client library has wrapped an error of `send`,
+ * Returns the message of an error. If the client library has wrapped an error of `send`,
  * it uses that inner error, which names the agent's real address.
  */
 const describe = (error: unknown): string =>
-  printable(
+  inline(
     messageOf(error instanceof Error && error.cause instanceof RollcallError ? error.cause : error),
   );
 

@@ -11,7 +11,7 @@ import {
   type CommandContext,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { formatTable, printable } from "../output/table.ts";
+import { formatTable } from "../output/table.ts";
 import { describeFailover } from "./query-flags.ts";
 import {
   describeAnswer,
@@ -20,6 +20,7 @@ import {
   listQueries,
   nameArgument,
 } from "./stored-queries.ts";
+import { inline } from "../output/lines.ts";
 
 const readFlags = [
   ...clientFlags,
@@ -109,7 +110,7 @@ Usage: rollcall query run NAME [options]
     }
     if (isJson) context.stdout(formatJson(result));
 
-    const answer = printable(describeAnswer(result));
+    const answer = inline(describeAnswer(result));
     const rows = (result.Nodes ?? []).map(instanceOf).map((one) => [one.id, one.node, one.address]);
     if (rows.length === 0) {
       const advice = "If the cluster uses ACLs, the token needs service:read and node:read.";
@@ -137,8 +138,7 @@ const hideToken = (query: PreparedQuery): PreparedQuery => ({
 });
 
 const formatJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
-const formatRows = (rows: Rows): string =>
-  `${formatTable(rows.map((row) => row.map(printable)))}\n`;
+const formatRows = (rows: Rows): string => `${formatTable(rows)}\n`;
 const formatPairs = (pairs: Readonly<Record<string, string>> | null): string =>
   Object.entries(pairs ?? {})
     .map((pair) => pair.join("="))

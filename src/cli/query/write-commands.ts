@@ -22,9 +22,9 @@ import {
 import { unmarshalJson } from "../base/unmarshal-json.ts";
 import { confirmTarget, confirmTargetFlag } from "../api/confirm-target.ts";
 import { retryEdit } from "../api/retry-edit.ts";
-import { printable } from "../output/table.ts";
 import { applyQueryFlags, queryFlags } from "./query-flags.ts";
 import { findQuery, nameArgument } from "./stored-queries.ts";
+import { inline } from "../output/lines.ts";
 
 const decodeQuery = jsonDecoder(PreparedQuery, { unknown: "refuse" });
 const decodeToken = jsonDecoder(struct("Query", { Token: any() }), { unknown: "ignore" });
@@ -179,7 +179,7 @@ async function warnOfUnusableTargets(
   api: ApiClient,
   { Service: { Failover } }: PreparedQuery,
 ): Promise<void> {
-  const warn = (message: string): void => stderr(`Warning: ${printable(message)}\n`);
+  const warn = (message: string): void => stderr(`Warning: ${inline(message)}\n`);
   const targets = [
     ...(Failover.Datacenters ?? []).map((Datacenter) => ({ Datacenter, Peer: "" })),
     ...(Failover.Targets ?? []),
@@ -191,7 +191,7 @@ async function warnOfUnusableTargets(
     const all = (await api.call("GET /v1/catalog/datacenters")) ?? [];
     const others = all.filter((name) => name !== (flags.text("datacenter") || all[0]));
     for (const { Datacenter, Peer } of targets) {
-      if (Peer === "" && !others.includes(Datacenter)) {
+      if (Peer === "" && !others.includes(Datacenter.toLowerCase())) {
         warn(
           `failover will skip ${Datacenter} because it is not a known remote datacenter (known: ${others.join(", ") || "none"})`,
         );

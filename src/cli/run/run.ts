@@ -5,7 +5,6 @@ import { createApiClient, type ApiClient } from "../api/api-client.ts";
 import { clientFlags } from "../base/client-flags.ts";
 import { abortOnSignal, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag, parseCommandFlags, type CommandFlags } from "../base/flags.ts";
-import { printable } from "../output/table.ts";
 import { instanceFlags } from "../services/instance-flags.ts";
 import { stateDirectoryFlag, stateDirectoryFrom } from "../base/state-directory.ts";
 import { ChildApp } from "./child-app.ts";
@@ -16,6 +15,7 @@ import { parseStopSignal } from "./signals.ts";
 import { tokenVariables } from "./token-variables.ts";
 import { openAppUpstreams } from "./upstreams.ts";
 import { reserveWorkerId } from "./worker-id.ts";
+import { inline } from "../output/lines.ts";
 
 export const run: Command = {
   name: "run",
@@ -135,7 +135,7 @@ async function runApp(context: CommandContext): Promise<number> {
   const { service, probe, localHost } = await instanceDefinitionFrom(context);
   const socketCount = activationSocketCount(host);
 
-  const log = (line: string): void => stderr(`rollcall: ${printable(line)}\n`);
+  const log = (line: string): void => stderr(`rollcall: ${inline(line)}\n`);
   if (host.pid === 1) {
     log("Warning: as PID 1, rollcall cannot reap orphans. Use an init, such as docker run --init");
   }
@@ -188,7 +188,7 @@ async function runApp(context: CommandContext): Promise<number> {
     readToken: () => api.readToken(),
     signal: interruption.signal,
   }).catch((error: unknown) => {
-    throw error instanceof RunError ? new Failure(`Error: ${printable(error.message)}`) : error;
+    throw error instanceof RunError ? new Failure(`Error: ${inline(error.message)}`) : error;
   });
   return end?.code ?? 0;
 }

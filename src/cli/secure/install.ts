@@ -11,7 +11,6 @@ import {
   readInputText,
 } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { printable } from "../output/difference.ts";
 import { quote, USUAL_CONFIG_DIRS } from "./cluster-files.ts";
 import { copyPathOf, installFiles, isCopied } from "./machine/install-files.ts";
 import { planFiles } from "./machine/plan-files.ts";
@@ -19,6 +18,7 @@ import { PROTOCOL_VERSION, type FileChange } from "./machine/requests.ts";
 import { servePush } from "./machine/serve-push.ts";
 import { decodeMachineFiles } from "./machine-files.ts";
 import { groupOf } from "./steps.ts";
+import { formatLines, inline } from "../output/lines.ts";
 
 export const secureInstall: Command = {
   name: "secure install",
@@ -73,8 +73,8 @@ Usage: rollcall secure install [options]
     const doubtful = plan.changes.filter(({ doubt }) => doubt !== undefined);
     if (plan.refusals.length > 0) {
       const edits = doubtful.filter(({ doubt }) => doubt === "edited").map(formatChange);
-      const refusals = plan.refusals.map(printable).join("\n");
-      throw new Failure(`${edits.join("")}${refusals}\nNothing was installed.`);
+      const refusals = formatLines(plan.refusals);
+      throw new Failure(`${edits.join("")}${refusals}Nothing was installed.`);
     }
 
     const owner = flags.text("owner") || `root:${groupOf(input.configDir)}`;
@@ -83,9 +83,9 @@ Usage: rollcall secure install [options]
     await installFiles(platform, owner, { ...plan, record });
     stdout(`Installed ${[...plan.after.keys()].join(", ")} in ${target}\n`);
     const deleted = plan.changes.filter(({ kind }) => kind === "delete").map(({ path }) => path);
-    if (deleted.length > 0) stdout(`Deleted ${printable(deleted.join(", "))}\n`);
+    if (deleted.length > 0) stdout(`Deleted ${inline(deleted.join(", "))}\n`);
     if (plan.isComplete && plan.otherFiles.length > 0) {
-      stdout(`Kept ${printable(plan.otherFiles.join(", "))}\n`);
+      stdout(`Kept ${inline(plan.otherFiles.join(", "))}\n`);
     }
     for (const change of doubtful.filter(isCopied)) {
       const copy = copyPathOf(target, change.path);
@@ -96,19 +96,20 @@ Usage: rollcall secure install [options]
 };
 
 const formatChange = ({ path, difference }: FileChange): string =>
-  [`Changes to ${printable(path)}:`, ...difference].join("\n  ") + "\n";
+  formatLines([`Changes to ${path}:`, ...difference.map((line) => `  ${line}`)]);
 
 async function serve({
   flags,
   platform,
   streamStdin,
   stdout,
+  unfiltered,
   exit,
 }: CommandContext): Promise<number> {
   if (flags.text("push-protocol") !== String(PROTOCOL_VERSION) || streamStdin === undefined) {
     throw new Failure("This executable doesn't support that version of rollcall secure push.");
   }
-  await servePush(platform, streamStdin(), stdout);
+  await servePush(platform, streamStdin(), unfiltered?.stdout ?? stdout);
   // After a silence, standard input is still open.
   exit(0);
   return 0;

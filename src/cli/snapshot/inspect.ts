@@ -8,6 +8,7 @@ import { flag } from "../base/flags.ts";
 import { Progress } from "../output/progress.ts";
 import { alignTabs } from "../output/table.ts";
 import { createFileDecrypter, openSnapshotFile, readSnapshot } from "./snapshot-file.ts";
+import { inline } from "../output/lines.ts";
 
 const KV_DEPTH = 2;
 
@@ -84,7 +85,9 @@ class SizeTable {
 
   lines(title: string): string[] {
     const rule = " ----\t----\t----";
-    const rows = this.rows.map(({ Name, Count, Sum }) => ` ${Name}\t${Count}\t${formatSize(Sum)}`);
+    const rows = this.rows.map(
+      ({ Name, Count, Sum }) => ` ${inline(Name)}\t${Count}\t${formatSize(Sum)}`,
+    );
     return [
       ` ${title}\tCount\tSize`,
       rule,

@@ -68,7 +68,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   await register(leader, "a", "shop", "critical", "503\u001b[2J");
   await register(leader, "b", "shop", "passing");
   const degraded = await runStatus(client);
-  expect(degraded.text).toContain("  - shop: 1 of 2 healthy. ready: 503?[2J\n");
+  expect(degraded.text).toContain("  - shop: 1 of 2 healthy. ready: 503\\u001b[2J\n");
   expect(degraded.text).toMatch(
     new RegExp(
       `${second.name} has \\d+ MB free in /data but should have 1 GB\n.*#a-disk-is-nearly-full`,
@@ -105,7 +105,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
     Services      unknown   2 services need attention
       - Without a leader, the current state is unknown
         See docs/operate/status.md#a-topic-is-unknown
-      - shop: 1 of 2 healthy. ready: 503?[2J
+      - shop: 1 of 2 healthy. ready: 503\\u001b[2J
       - consul: 2 of 3 healthy. Node s1 is unreachable
         See docs/runbooks/bad-check.md#find-the-check
     Backups       unknown

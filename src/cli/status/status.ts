@@ -19,8 +19,9 @@ import { readApiConfig } from "../api/api-config.ts";
 import { clientFlags } from "../base/client-flags.ts";
 import { Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { formatTable, printable } from "../output/table.ts";
+import { formatTable } from "../output/table.ts";
 import { painterFor, type Paint, type Style } from "../output/terminal.ts";
+import { formatLines } from "../output/lines.ts";
 
 /**
  * The exit code for each level, by the convention of Nagios, which most monitoring programs
@@ -117,7 +118,7 @@ Usage: rollcall status [options]
       const note = Ignored.length === 0 ? "" : ` (ignoring ${Ignored.join(", ")})`;
       const verdict = `Status: ${paint(STYLES[Status], Status)}${note}`;
       const lines = [verdict, "", ...topics, ...formatServers(Servers)];
-      stdout(lines.map((line) => `${line.trimEnd()}\n`).join(""));
+      stdout(formatLines(lines.map((line) => line.trimEnd())));
     }
     return EXIT_CODES[Status];
   },
@@ -188,7 +189,7 @@ function formatCommonFailure(topics: readonly Topic[]): string[] | undefined {
     ({ Status, Problems }) =>
       Status === "unknown" && Problems.every(({ Text }) => Text === first?.Text),
   );
-  return first && isCommon ? [printable(first.Text), `See ${first.Runbook}`] : undefined;
+  return first && isCommon ? [first.Text, `See ${first.Runbook}`] : undefined;
 }
 
 /** Problems that follow each other and have the same runbook name it once. */
@@ -200,20 +201,21 @@ function formatTopic(
   const shown = Problems.slice(0, max);
   const restCount = Problems.length - shown.length;
   return [
-    `${Name.padEnd(14)}${paint(STYLES[Status], Status.padEnd(10))}${printable(Summary)}`,
-    ...shown
-      .flatMap(({ Text, Runbook }, at) =>
-        shown[at + 1]?.Runbook === Runbook ? `  - ${Text}` : [`  - ${Text}`, `    See ${Runbook}`],
-      )
-      .map(printable),
+    `${Name.padEnd(14)}${paint(STYLES[Status], Status.padEnd(10))}${Summary}`,
+    ...shown.flatMap(({ Text, Runbook }, at) =>
+      shown[at + 1]?.Runbook === Runbook ? `  - ${Text}` : [`  - ${Text}`, `    See ${Runbook}`],
+    ),
     ...(restCount > 0 ? [`  - and ${restCount} more (use -all to show them)`] : []),
   ];
 }
 
 function formatServers(servers: readonly Server[]): string[] {
   if (servers.length === 0) return [];
-  const rows = servers.map(({ Name, Address, Role, Condition }) =>
-    [Name, Address, Role, Condition].map(printable),
-  );
+  const rows = servers.map(({ Name, Address, Role, Condition }) => [
+    Name,
+    Address,
+    Role,
+    Condition,
+  ]);
   return ["", ...formatTable([["Server", "Address", "Role", "Condition"], ...rows]).split("\n")];
 }

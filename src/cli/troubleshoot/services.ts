@@ -5,6 +5,7 @@ import { clientFlags, serverFlags } from "../base/client-flags.ts";
 import { formatCommandUsage } from "../base/command-usage.ts";
 import { prefixErrors, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
+import { formatLines } from "../output/lines.ts";
 
 /** The exit code for each result. The code 1 is left for errors. */
 const EXIT_CODES = { passed: 0, failed: 2, partial: 2, unknown: 3 } as const;
@@ -53,8 +54,7 @@ Subcommands:
     const request = api.call("GET /v1/connect/troubleshoot", { query });
     const { Status, Summary, Steps } = await prefixErrors("Failed to trace the request", request);
     const lines = [`${Summary}.`, "", ...(Steps ?? []).flatMap(linesOf)];
-    // The output of a check must not control the terminal.
-    stdout(lines.map((line) => `${line.replace(/\p{Cc}/gu, " ").trimEnd()}\n`).join(""));
+    stdout(formatLines(lines.map((line) => line.trimEnd())));
     return EXIT_CODES[Status];
   },
 };

@@ -10,7 +10,6 @@ import type { DirEntry } from "../../../model/index.ts";
 import { deadlineSignal, type Clock } from "../../../platform/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
 import { Failure } from "../../base/command.ts";
-import { printable } from "../../output/difference.ts";
 import { readHistory } from "../../history/history.ts";
 import {
   decodeKeyResults,
@@ -20,6 +19,7 @@ import {
 import { formatCount, hasReplacedBytes } from "./key-folder.ts";
 import { describeChangedKeys } from "./other-writers.ts";
 import type { Change } from "./sync-plan.ts";
+import { inline } from "../../output/lines.ts";
 
 /** The limits of a transaction, if the agent has the default of `limits.txn_max_req_len`. */
 const OPERATIONS_MAX = TOOL_LIMITS.sync_changes.value;
@@ -182,7 +182,7 @@ function describeFault({ kind, text }: Fault, appliedCount: number, totalCount: 
       ? ["Nothing was written", "The changes may or may not have been applied"]
       : [`Applied only ${progress}`, `Applied ${progress}, and possibly more`];
   const state = kind === "unknown" ? unknown : known;
-  return new Failure(`Error! ${printable(text)}. ${state}.${ADVICE[kind]}`);
+  return new Failure(`Error! ${inline(text)}. ${state}.${ADVICE[kind]}`);
 }
 
 /**

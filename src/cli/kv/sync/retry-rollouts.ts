@@ -3,11 +3,11 @@ import { RollcallError } from "../../../errors/index.ts";
 import { RETRY_KEY } from "../../../status/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
 import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
-import { printable } from "../../output/difference.ts";
 import { putKey } from "../../api/kv-api.ts";
 import { overlaps, type RolloutReader } from "../rollout-reader.ts";
 import { refusal } from "./key-folder.ts";
 import { readInTime } from "./rollout-targets.ts";
+import { inline } from "../../output/lines.ts";
 
 /**
  * Returns each prefix at, above or below `synced` that an instance reads, or `synced` if the token
@@ -46,10 +46,10 @@ export async function retryRollouts(
     const key = prefix + RETRY_KEY;
     try {
       await putKey(api, key, value);
-      stdout(`${printable(`Requested a fresh trial of the settings under ${prefix}`)}\n`);
+      stdout(`Requested a fresh trial of the settings under ${prefix}\n`);
     } catch (error) {
       if (!(error instanceof RollcallError)) throw error;
-      problems.push(printable(`Error! Could not write ${key}: ${error.message}`));
+      problems.push(inline(`Error! Could not write ${key}: ${error.message}`));
     }
   }
   if (problems.length > 0) throw new Failure(problems.join("\n"));

@@ -1,9 +1,10 @@
 /** Compares files with keys, and describes the changes that make the keys equal to the files. */
 import { compareKeys } from "../../../encoding/go/index.ts";
 import { sameBytes, type DirEntry } from "../../../model/index.ts";
-import { formatDifference, linesOf, printable } from "../../output/difference.ts";
+import { formatDifference, linesOf } from "../../output/difference.ts";
 import { formatCount, hasReplacedBytes, isSyncedEntry } from "./key-folder.ts";
 import type { Files } from "./read-files.ts";
+import { inline } from "../../output/lines.ts";
 
 const NO_BYTES = new Uint8Array();
 
@@ -95,7 +96,7 @@ export function formatPlan(
   { showsValues }: { readonly showsValues: boolean },
 ): string {
   const lines = plan.changes.map((change) => {
-    const line = `${signOf(change)} ${printable(change.key)}\n`;
+    const line = `${signOf(change)} ${inline(change.key)}\n`;
     return showsValues ? line + formatValues(change) : line;
   });
 

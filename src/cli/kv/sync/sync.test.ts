@@ -162,13 +162,13 @@ describe("the syntax check", () => {
   test("escapes control characters in names, values and errors", async () => {
     const files = { "a\n\u001b": "", b: "\u001b[2J", "c.yml": '"\\e": 1\n"\\e": 2' };
     await using lab = await startSyncLab({ keys: { "app/b": "x" }, files });
-    expect(await lab.run(DRY_RUN)).toEqual(failure(String.raw`the key "\u{1b}" appears twice`));
+    expect(await lab.run(DRY_RUN)).toEqual(failure(String.raw`the key "\u001b" appears twice`));
 
     await lab.platform.disk.remove("/repo/a\n\u001b");
     await lab.call("PUT", "txn", [{ KV: { Verb: "set", Key: "app/a\n\u001b" } }]);
     const { output } = await lab.run("kv sync -dry-run -prune -no-check -values /repo app");
-    expect(output).toContain(String.raw`- app/a\u{a}\u{1b}`);
-    expect(output).toContain(String.raw`  + \u{1b}[2J`);
+    expect(output).toContain(String.raw`- app/a\n\u001b`);
+    expect(output).toContain(String.raw`  + \u001b[2J`);
   });
 });
 

@@ -11,7 +11,6 @@ import {
   type CommandContext,
 } from "../../base/command.ts";
 import { flag } from "../../base/flags.ts";
-import { printable } from "../../output/difference.ts";
 import { readKey, readPrefix } from "../../api/kv-api.ts";
 import {
   applyBatches,
@@ -28,6 +27,7 @@ import { findRetryPrefixes, retryRollouts } from "./retry-rollouts.ts";
 import { requireFollowable } from "./rollout-targets.ts";
 import { formatPlan, planSync, validatePlan, type SyncPlan } from "./sync-plan.ts";
 import { announceRollouts, waitForRollouts, type Synced } from "./wait-for-rollouts.ts";
+import { inline } from "../../output/lines.ts";
 
 /** The exit code of `-dry-run` if there are differences, as that of `kv diff`. */
 const DIFFERENT = 2;
@@ -272,6 +272,6 @@ async function requireSynced(
   const keys = planSync(target.files, entries, target).changes.map(({ key }) => key);
   if (keys.length === 0) return entries;
   throw new Failure(
-    `Error! ${applied}, but ${printable(describeChangedKeys(keys))} in the meantime, so the keys differ from the files. Run the command again to see the new plan.`,
+    `Error! ${applied}, but ${inline(describeChangedKeys(keys))} in the meantime, so the keys differ from the files. Run the command again to see the new plan.`,
   );
 }

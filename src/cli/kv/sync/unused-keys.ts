@@ -1,8 +1,8 @@
 /** Ends `rollcall kv sync -wait`: names the changed keys that don't reach their apps. */
 import type { Rollout } from "../../../status/index.ts";
 import type { CommandContext } from "../../base/command.ts";
-import { printable } from "../../output/difference.ts";
 import type { RolloutTarget } from "../rollout-reader.ts";
+import { inline } from "../../output/lines.ts";
 
 /** The exit code if a changed key reaches none of the services that read its folder. */
 const NO_EFFECT = 2;
@@ -37,7 +37,7 @@ export function reportUnusedKeys(
 
   stdout("The rollout is complete, but not every change has reached the apps:\n");
   for (const line of new Set(unused.flatMap(({ lines }) => lines))) {
-    stdout(`  ${printable(line)}\n`);
+    stdout(`  ${inline(line)}\n`);
   }
   return unused.some(({ isLost }) => isLost) ? NO_EFFECT : 0;
 }

@@ -15,7 +15,6 @@ import {
 } from "../../../status/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
 import { Failure, type CommandContext } from "../../base/command.ts";
-import { printable } from "../../output/difference.ts";
 import { overlaps, RolloutReader, type RolloutTarget } from "../rollout-reader.ts";
 import {
   CannotFollow,
@@ -26,6 +25,7 @@ import {
   refuseHiddenService,
 } from "./rollout-targets.ts";
 import { reportUnusedKeys } from "./unused-keys.ts";
+import { inline } from "../../output/lines.ts";
 
 const DEFAULT_TIMEOUT_MS = 600_000;
 const POLL_INTERVAL_MS = 1000;
@@ -161,7 +161,7 @@ class RolloutWait {
     const shared = prefix.startsWith(synced.prefix) ? prefix : synced.prefix;
     if (versionUnder(shared, entries) === versionUnder(shared, synced.entries)) return;
     const cause = `another client changed the keys under ${shared}`;
-    throw new Failure(printable(`Error! ${service}: superseded, because ${cause}.`));
+    throw new Failure(inline(`Error! ${service}: superseded, because ${cause}.`));
   }
 
   /** @throws {Failure} if the settings are rejected */
@@ -176,7 +176,7 @@ class RolloutWait {
     const remark =
       failing.length > 0 ? `, but the check is failing for ${listInstances(failing)}` : "";
     const line = `${followed.service}: ${text}${remark}`;
-    if (line !== followed.line) this.#context.stdout(`${printable(line)}\n`);
+    if (line !== followed.line) this.#context.stdout(`${inline(line)}\n`);
 
     const currentCount = present.filter(({ isCurrent }) => isCurrent).length;
     followed.line = line;
@@ -196,7 +196,7 @@ class RolloutWait {
   #noteError({ code, message }: RollcallError): void {
     const text = `Cannot read the rollout: ${code === "request/aborted" ? "no response" : message}`;
     if (PERMANENT_ERROR.test(message)) throw failure(text);
-    if (text !== this.#lastError) this.#context.stderr(`${printable(text)}. Retrying.\n`);
+    if (text !== this.#lastError) this.#context.stderr(`${inline(text)}. Retrying.\n`);
     this.#lastError = text;
   }
 }
@@ -206,5 +206,5 @@ const versionUnder = (prefix: string, entries: readonly DirEntry[]): string =>
 
 const failure = (problem: string, advice = ""): Failure =>
   new Failure(
-    `Error! ${printable(problem)}.\nThe keys still hold the synced values. ${advice}`.trimEnd(),
+    `Error! ${inline(problem)}.\nThe keys still hold the synced values. ${advice}`.trimEnd(),
   );

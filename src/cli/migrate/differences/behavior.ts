@@ -348,6 +348,30 @@ export const SPELLINGS: Rows = {
     reason: "A successful registration must not remove another record",
     noDetector: BY_LATER_WRITES,
   },
+  "taken-checks": {
+    subject: "You register a check with the ID of another service's check on the same node",
+    consul: "The other service loses its check, and counts as healthy",
+    rollcall:
+      "On an agent, the other service keeps its check as `CHECK@SERVICE`. On an external node, the catalog and transactions reject the write",
+    reason: "A failed service must not receive traffic",
+    noDetector: BY_LATER_WRITES,
+  },
+  "datacenter-case": {
+    subject:
+      "A datacenter name with uppercase letters in a request, an ACL record, a service resolver or an upstream",
+    consul: "The name matches no datacenter, because agents convert their own to lowercase",
+    rollcall: "The name is converted to lowercase",
+    reason: "The name from the configuration file must work everywhere",
+    noDetector: BY_LATER_WRITES,
+  },
+  "terminal-text": {
+    subject: "Control characters in names, tags and other stored text that a command prints",
+    consul: "They reach the terminal",
+    rollcall:
+      "A terminal shows them escaped, as in `\\u001b`. Pipes and `kv get KEY` get the exact text",
+    reason: "Other users must not control your terminal or forge rows",
+    noDetector: EVERYWHERE,
+  },
   "node-spelling": {
     subject: "The node name in a check or a network coordinate",
     consul: "The record keeps the capitalization used in the request",

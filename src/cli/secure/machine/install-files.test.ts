@@ -131,9 +131,9 @@ test("waits for the disk only after both the certificate and its key have their 
 test("prints no control characters from the machine's files", async () => {
   const { install, write } = createMachine();
   await write("\u001b[2J.txt", "");
-  expect((await install({ "a.hcl": "" })).stdout).toContain("Kept \\u{1b}[2J.txt\n");
+  expect((await install({ "a.hcl": "" })).stdout).toContain("Kept \\u001b[2J.txt\n");
   await write("agent.hcl", "node_name = \u001b[2J");
-  expect((await install({ "agent.hcl": "" })).stderr).toContain("node_name = \\u{1b}[2J");
+  expect((await install({ "agent.hcl": "" })).stderr).toContain("node_name = \\u001b[2J");
 });
 
 test("deletes no file outside of the directory that a record names", async () => {

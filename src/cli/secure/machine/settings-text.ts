@@ -7,7 +7,6 @@ import {
   toPlain,
   type Plain,
 } from "../../../encoding/hcl/index.ts";
-import { printable } from "../../output/difference.ts";
 
 type Setting = readonly [key: string, value: Exclude<Plain, object>];
 
@@ -66,7 +65,7 @@ function linesOnlyIn(own: readonly Setting[], other: readonly Setting[], mark: s
   const shared = new Set(other.map(idOf));
   return own
     .filter((setting) => !shared.has(idOf(setting)))
-    .map(([key, value]) => printable(`${mark} ${key} = ${formatValue(key, value)}`));
+    .map(([key, value]) => `${mark} ${key} = ${formatValue(key, value)}`);
 }
 
 /** Shows a text only for a known key, because any value in a block like `watches` can be secret. */
@@ -92,6 +91,5 @@ export function hideSecretsInOutput(output: string, files: ReadonlyMap<string, s
     secrets.reduce((text, secret) => text.replaceAll(secret, "(hidden)"), output),
   )
     .replace(SECRET_TEXT, "(hidden)")
-    .replaceAll("\t", "  ")
-    .replaceAll(/[^\n]+/g, printable);
+    .replaceAll("\t", "  ");
 }

@@ -1,6 +1,5 @@
 /** Prints a plan and its problems. Machines with the same text share one paragraph. */
 import { groupBy } from "../../../collections/index.ts";
-import { printable } from "../../output/table.ts";
 import type { AgentAction, FileChange } from "../machine/requests.ts";
 import { hasChanges, type Problem, type Target } from "./read-machines.ts";
 
@@ -27,7 +26,7 @@ export function formatParagraphs(paragraphs: readonly Problem[]): string {
     .map(([text, group]) => {
       const lines = text.trimEnd().replaceAll("\t", "  ").split("\n");
       const names = group.map(({ name }) => name).join(", ");
-      return `${names}:\n${lines.map((line) => `  ${printable(line)}\n`).join("")}`;
+      return `${names}:\n${lines.map((line) => `  ${line}\n`).join("")}`;
     })
     .join("");
 }

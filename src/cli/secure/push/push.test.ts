@@ -176,7 +176,7 @@ test.each([
   ["deploy@10.0.1.1: Permission denied (publickey).", "run ssh-add"],
   ["sudo: a password is required", "sudo without a password"],
   ["Sorry, user deploy is not allowed to execute '/bin/sh'", "sudo without a password"],
-  ["\u001B[2Jgone", "?[2Jgone"],
+  ["\u001B[2Jgone", "\\u001b[2Jgone"],
 ])("skips and names a client after %j", async (error, advice) => {
   await using fleet = await SimFleet.bare([SERVERS[0]]);
   fleet.sshErrors.set(CLIENT, `${error}\r\n`);

@@ -32,6 +32,7 @@ import { selectMachines, type Problem, type Push } from "./read-machines.ts";
 import { ServerGroup } from "./server-group.ts";
 import { SshSessions } from "./ssh-sessions.ts";
 import { waitFor } from "./wait-for.ts";
+import { formatLines } from "../../output/lines.ts";
 
 const DIFFERENT = 2;
 const STATUS_TIMEOUT_MS = 5000;
@@ -188,9 +189,7 @@ async function finish(
       return isFailing ? replication.Problems[0]?.Text : undefined;
     });
     const lines = formatTopics(topics, painterFor(context, "stdout"));
-    stdout(
-      `\nStatus of ${group.datacenter}:\n${lines.map((one) => `${one.trimEnd()}\n`).join("")}`,
-    );
+    stdout(`\nStatus of ${group.datacenter}:\n${formatLines(lines.map((one) => one.trimEnd()))}`);
   }
 
   if (problems.length > 0) {

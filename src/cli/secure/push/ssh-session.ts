@@ -3,7 +3,6 @@ import { Duplex, PassThrough } from "node:stream";
 import { TOOL_LIMITS } from "../../../limits/index.ts";
 import { deadlineSignal, waitAtMost, type Platform } from "../../../platform/index.ts";
 import { Failure } from "../../base/command.ts";
-import { printable } from "../../output/table.ts";
 import { ConnectionEnded, MachineConnection } from "../machine/machine-connection.ts";
 import { MARKER, REMOTE_COMMAND } from "../machine/remote-command.ts";
 import type { MachineFacts, ReplyOf, RequestName, RequestOf } from "../machine/requests.ts";
@@ -104,7 +103,7 @@ export class SshSession implements AsyncDisposable {
       return lines
         .slice(result.outputTotalBytes > OUTPUT_MAX_BYTES ? 1 : 0)
         .filter((line) => line.trim() !== "" && !line.includes(MARKER))
-        .map((line) => printable(line.slice(0, LINE_MAX_LENGTH)))
+        .map((line) => line.slice(0, LINE_MAX_LENGTH))
         .join("\n");
     });
   }

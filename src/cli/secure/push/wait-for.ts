@@ -1,7 +1,6 @@
 /** Polls a condition of the cluster. */
 import { pause } from "../../../platform/index.ts";
 import type { CommandContext } from "../../base/command.ts";
-import { printable } from "../../output/table.ts";
 import { timeoutMsOf } from "../acl-connection.ts";
 
 const POLL_MS = 500;
@@ -25,7 +24,7 @@ export async function waitFor(
     const elapsedMs = clock.now() - startMs;
     if (problem === undefined || elapsedMs >= (timeoutMs ?? timeoutMsOf(context))) return problem;
     if (!isAnnounced && elapsedMs >= ANNOUNCE_AFTER_MS) {
-      context.stderr(`Waiting: ${printable(problem)}.\n`);
+      context.stderr(`Waiting: ${problem}.\n`);
     }
     isAnnounced = elapsedMs >= ANNOUNCE_AFTER_MS;
     await pause(clock, POLL_MS, new AbortController().signal);

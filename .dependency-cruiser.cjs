@@ -98,7 +98,7 @@ const MODULES = {
     ...BASE,
   ],
   "http-client": ["model", "encoding/go", ...BASE],
-  "http-client/cloud": ["http-client", "limits", ...BASE],
+  "http-client/cloud": ["http-client", "encoding/go", "limits", ...BASE],
   "agent/auto-join": ["http-client/cloud", "http-client", "dns", "model", "encoding/go", ...BASE],
   checks: ["grpc", "http-client", "model", "encoding/go", ...BASE],
   "server/snapshot": ["platform", "raft/wire", "encoding/msgpack", "errors"],

@@ -36,8 +36,8 @@ interface Api {
 export const findAwsAddresses: FindAddresses = async (cloud, args) => {
   const service = args.get("service") === "ecs" ? "ecs" : "ec2";
   const aws = await openAws(cloud);
-  // The default profile's region is often that of some other tool. The cluster is more likely in the
-  // agent's own region, where Consul looks too.
+  // The default profile's region is often that of some other tool. The cluster is more likely in
+  // the agent's own region, where Consul looks too.
   const ofProfile = aws.profile === "default" ? undefined : profileIn(aws).get("region");
   const region =
     args.get("region") || regionOfEnvironment(aws) || ofProfile || (await findOwnAwsRegion(aws));

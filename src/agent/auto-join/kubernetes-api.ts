@@ -66,8 +66,9 @@ function kubeconfigOfEnvironment({ platform: { host } }: Cloud): string | undefi
     .env("KUBECONFIG")
     ?.split(host.os === "windows" ? ";" : ":")
     .filter(Boolean);
-  if (paths !== undefined && paths.length > 1)
+  if (paths !== undefined && paths.length > 1) {
     throw new Error("KUBECONFIG must name only one file");
+  }
   return paths?.[0];
 }
 

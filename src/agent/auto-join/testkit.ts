@@ -3,7 +3,6 @@
  * URLs, in plain text.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { isIP } from "node:net";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { discover } from "./providers.ts";
 
@@ -80,7 +79,7 @@ export async function simCloud(
   for (const authority of hosts) {
     const { hostname, port } = new URL(`http://${authority}`);
     const host = hostname.replace(/[[\]]/g, "");
-    const isAddress = isIP(host) !== 0;
+    const isAddress = /^[\d.]+$|:/.test(host);
     const address = isAddress ? host : `10.9.0.${[...hosts].indexOf(authority) + 1}`;
     if (!isAddress) network.addName(host, address);
     for (const listened of port === "" ? [80, 443] : [Number(port)]) {

@@ -3,6 +3,7 @@
  * accounts of EKS), container (ECS and EKS Pod Identity), instance role. The first source that is
  * configured decides. If it is incomplete or fails, a later one would be another identity.
  */
+import { parseTime, wallMsOf } from "../../encoding/go/index.ts";
 import { messageOf } from "../../errors/index.ts";
 import type { Arguments } from "./arguments.ts";
 import { openInstanceMetadata } from "./aws-metadata.ts";
@@ -187,7 +188,10 @@ async function assumeRole(
   return { ...keys, expiresAtMs: parseExpiration(get("Expiration")) };
 }
 
-const parseExpiration = (text: string): number => Date.parse(text) || Infinity;
+function parseExpiration(text: string): number {
+  const time = parseTime(text);
+  return time === undefined ? Infinity : wallMsOf(time);
+}
 
 const CONTAINER_HOST = "http://169.254.170.2";
 

@@ -24,6 +24,7 @@ export async function openInstanceMetadata(aws: Aws): Promise<(path: string) => 
     ORIGINS.get(awsSetting(aws, mode).toLowerCase() || "ipv4");
   if (origin === undefined) throw invalidSetting(mode, "IPv4 or IPv6");
 
+  let tokenError: unknown;
   try {
     const request = {
       method: "PUT",
@@ -33,14 +34,16 @@ export async function openInstanceMetadata(aws: Aws): Promise<(path: string) => 
     const token = await requestMetadata(aws, request, TOKEN_TIMEOUT_MS);
     const headers = { "x-aws-ec2-metadata-token": [token.trim()] };
     return (path) => requestMetadata(aws, { url: origin + path, headers });
-  } catch (cause) {
-    const problem = `no IMDSv2 token (a container on EC2 needs a metadata hop limit of 2): ${messageOf(cause)}`;
-    if (isAwsSettingOn(aws, "ec2_metadata_v1_disabled")) throw new Error(problem, { cause });
-    return (path) =>
-      requestMetadata(aws, { url: origin + path }).catch((error: unknown) => {
-        throw new Error(`${messageOf(error)}; ${problem}`, { cause: error });
-      });
+  } catch (error) {
+    tokenError = error;
   }
+
+  const problem = `no IMDSv2 token (a container on EC2 needs a metadata hop limit of 2): ${messageOf(tokenError)}`;
+  if (isAwsSettingOn(aws, "ec2_metadata_v1_disabled")) throw new Error(problem);
+  return (path) =>
+    requestMetadata(aws, { url: origin + path }).catch((cause: unknown) => {
+      throw new Error(`${messageOf(cause)}; ${problem}`, { cause });
+    });
 }
 
 /** Returns the region of this ECS task or EC2 instance. */

@@ -4,6 +4,7 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { parseBackupLocation } from "../../config/index.ts";
+import { secondsTimestamp } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { backupName } from "./backup-name.ts";
 import { openBackupStorage } from "./open-storage.ts";
@@ -134,7 +135,7 @@ async function useRole({ host, network, clock }: SimPlatform) {
   const server = createServer((_, response) => {
     if (!role.isAvailable) return void response.writeHead(500).end();
     role.fetchCount += 1;
-    const Expiration = new Date(clock.wallMs() + 60 * MINUTE_MS).toISOString();
+    const Expiration = secondsTimestamp(clock.wallMs() + 60 * MINUTE_MS);
     const Token = `token-${role.fetchCount}`;
     response.end(JSON.stringify({ AccessKeyId: "key", SecretAccessKey: "s", Token, Expiration }));
   });

@@ -17,6 +17,8 @@ const PRODUCTS = [
   { name: "consul", title: "Consul", style: "theirs" },
 ] as const;
 
+const productsOf = ({ versions }: LongRun) => PRODUCTS.filter(({ name }) => name in versions);
+
 type Figure = readonly [title: string, valueOf: (sample: Sample) => number | undefined];
 
 const ofAgent = (title: string, name: string, field: keyof AgentSample): Figure => [
@@ -51,7 +53,7 @@ function pointsOf(samples: readonly Sample[], [, valueOf]: Figure) {
 }
 
 function panelOf(run: LongRun, figure: Figure) {
-  const lines = PRODUCTS.map(({ name, style }) => ({
+  const lines = productsOf(run).map(({ name, style }) => ({
     style,
     points: pointsOf(loadedSamplesOf(run, name), figure),
   }));
@@ -87,13 +89,13 @@ export function longRunChart(run: LongRun) {
   });
 
   const legendY = PANEL.height * Math.ceil(panels.length / COLUMNS) + 14;
-  const legend = PRODUCTS.flatMap(({ title, style }, at) => [
+  const legend = productsOf(run).flatMap(({ title, style }, at) => [
     `<path d="M${20 + 110 * at} ${legendY - 4}h30" class="${style}"/>`,
     text(58 + 110 * at, legendY, title),
   ]);
   const note = "X-axis: minutes. server-2 and server-3 are each killed every 20 minutes.";
 
-  const title = "Memory, open files, disk usage and delay of Rollcall and Consul under churn";
+  const title = "Memory, open files, disk usage and delay under churn";
   return svgDocument(title, legendY + 16, [
     ...panels,
     ...legend,

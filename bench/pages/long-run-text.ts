@@ -31,6 +31,15 @@ const table = (head: readonly string[], rows: readonly (readonly string[])[]) =>
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n");
 
+/** Returns a table whose last `count` columns are about Consul, and omits them if it didn't run. */
+function tableBesideConsul(run: LongRun, count: number, head: string[], rows: string[][]) {
+  const end = run.versions.consul === undefined ? -count : undefined;
+  return table(
+    head.slice(0, end),
+    rows.map((cells) => cells.slice(0, end)),
+  );
+}
+
 const agentRow = (agent: AgentVerdict) => [
   `\`${agent.name}\`${agent.wasRestarted ? " (restarted)" : ""}`,
   format(agent.uptimeMinutes, " min"),
@@ -54,7 +63,9 @@ function countsTable(run: LongRun) {
     return Math.max(0, Math.max(...figures(samples, "terms")) - kills - handOvers);
   };
 
-  return table(
+  return tableBesideConsul(
+    run,
+    1,
     ["", "Rollcall", "Consul"],
     [
       ...Object.entries(COUNT_TITLES).map(([name, title]) =>
@@ -79,18 +90,24 @@ export function longRunText(run: LongRun) {
       isCorrect ? answer(true) : "**No**",
     ],
     [`Each agent grows by less than ${100 * GROWTH_MAX}% in the last hour`, answer(isFlat)],
-    [
-      `Each agent stays within ${RATIO_MAX} times Consul's memory in that hour`,
-      answer(isNearConsul),
-    ],
   ];
+  const hasConsul = run.versions.consul !== undefined;
+  if (hasConsul) {
+    const goal = `Each agent stays within ${RATIO_MAX} times Consul's memory in that hour`;
+    goals.push([goal, answer(isNearConsul)]);
+  }
 
   return [
     `${programs} ran for ${format(minutes)} minutes on a shared machine with ${run.cores} cores and a median load average of ${load}.` +
       (isComplete ? "" : " **This is not a complete run of two hours, so it has no verdict.**"),
     table(["Goal", "Met"], goals),
-    `The table shows the mean private memory in the first and the last ${ROUND_MINUTES} minutes of the last hour. The growth between them is scaled up to a full hour. The ratio to Consul is the highest of that hour, from medians of ten minutes.`,
-    table(
+    `The table shows the mean private memory in the first and the last ${ROUND_MINUTES} minutes of the last hour. The growth between them is scaled up to a full hour.` +
+      (hasConsul
+        ? " The ratio to Consul is the highest of that hour, from medians of ten minutes."
+        : ""),
+    tableBesideConsul(
+      run,
+      2,
       [
         "Agent",
         "Uptime",

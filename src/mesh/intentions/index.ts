@@ -18,6 +18,7 @@ export { isOtherNamespace, NO_NAMESPACES, normalizeIntention } from "./validate-
 export {
   metaErrorsOf,
   normalizeIntentions,
+  quoteSource,
   validateEntry,
   validateIntentions,
 } from "./validate-intentions.ts";

@@ -13,7 +13,12 @@ import {
   type ServiceIntentions,
   type SourceIntention,
 } from "../../model/index.ts";
-import { normalizeIntentions, validateEntry, type WriteStyle } from "./validate-intentions.ts";
+import {
+  keyOfSource,
+  normalizeIntentions,
+  validateEntry,
+  type WriteStyle,
+} from "./validate-intentions.ts";
 
 /** Read access to the stored `service-intentions` entries. */
 export interface IntentionEntries {
@@ -86,8 +91,6 @@ function splice(
   return next;
 }
 
-const keyOf = ({ Peer, Name }: SourceIntention): string => `${Peer.length} ${Peer}${Name}`;
-
 /**
  * Returns a function that returns why a source cannot replace the one with its name: an ID is
  * neither added nor changed.
@@ -95,9 +98,9 @@ const keyOf = ({ Peer, Name }: SourceIntention): string => `${Peer.length} ${Pee
 export function conflictingSourceOf(
   known: ServiceIntentions,
 ): (source: SourceIntention) => string | undefined {
-  const ids = new Map(sourcesOf(known).map((source) => [keyOf(source), source.LegacyID]));
+  const ids = new Map(sourcesOf(known).map((source) => [keyOfSource(source), source.LegacyID]));
   return (source) => {
-    const id = ids.get(keyOf(source));
+    const id = ids.get(keyOfSource(source));
     if (source.LegacyID === "" || id === undefined || id === source.LegacyID) return undefined;
     return `LegacyID: cannot set this field${id === "" ? "" : " to a different value"}`;
   };

@@ -106,12 +106,19 @@ export function validateEntry(entry: ServiceIntentions, style: WriteStyle): stri
     if (fault !== undefined) return `Sources[${i}].${fault}`;
     const jwtFault = source.Permissions?.map((one) => validateJwt(one.JWT)).find(Boolean);
     if (jwtFault !== undefined) return jwtFault;
-    const name = `${source.Peer === "" ? "" : `peer(${goQuote(source.Peer)}) `}${goQuote(source.Name)}`;
-    if (seen.has(name)) return `Sources[${i}] defines ${name} more than once`;
-    seen.add(name);
+    const key = keyOfSource(source);
+    if (seen.has(key)) return `Sources[${i}] defines ${quoteSource(source)} more than once`;
+    seen.add(key);
   }
   return undefined;
 }
+
+export const keyOfSource = ({ Peer, Name }: SourceIntention): string =>
+  `${Peer.length} ${Peer}${Name}`;
+
+/** Names a source in an error. Long names are cut off. */
+export const quoteSource = ({ Peer, Name }: SourceIntention): string =>
+  `${Peer === "" ? "" : `peer(${goQuote(Peer)}) `}${goQuote(Name)}`;
 
 function validateName(name: string): string | undefined {
   if (name === "") return "Name is required";

@@ -6,6 +6,7 @@ import {
   mutateIntentions,
   normalizeIntention,
   normalizeIntentions,
+  quoteSource,
   sourceOf,
   validateEntry,
   validatePermissionPatterns,
@@ -181,6 +182,11 @@ async function mutate(
   const next = mutateIntentions(context.store.view().intentions, op, mutation);
   if (next !== undefined && mutation.Value !== null) {
     requireWithinLimits(context, next, mutation.Value);
+  }
+  const old = context.gates.blockerOf("long source names");
+  const sources = next?.Sources ?? [];
+  if (old !== undefined && new Set(sources.map(quoteSource)).size < sources.length) {
+    throw refused(`Server ${old} must be upgraded to tell long names with the same start apart`);
   }
   valueOf(await context.apply(intentionCommand(op, mutation)));
 }

@@ -203,3 +203,13 @@ test(
     await expect(write(100, "allow")).rejects.toThrow("limit: intention_rules_size");
   },
 );
+
+test("tells long names with the same start apart, once all servers do", async () => {
+  const [a, b] = ["x".repeat(4096) + "a", "x".repeat(4096) + "b"];
+  const server = migratedServer(entryOf([{ Name: a, Action: "allow" }]));
+  server.others.consulServer = "old";
+  await expect(apply(server, "upsert", allow(b, "db", "deny"))).rejects.toThrow("Server old must");
+  server.others.consulServer = undefined;
+  await apply(server, "upsert", allow(b, "db", "deny"));
+  expect([await check(server, a), await check(server, b)]).toEqual([true, false]);
+});

@@ -42,6 +42,12 @@ test("Consul and Rollcall 3.0.0 keep the gate of purges closed", () => {
   expect(features.map(blockerBeside)).toEqual(["a-name", "a-name", undefined]);
 });
 
+test("only Rollcall 3.0.0 keeps the gate of long source names closed", () => {
+  const isOpen = (Features: object) =>
+    gatesOf([server("a", "1.16.4", Features)]).gates.isOpen("long source names");
+  expect([{}, { pv: 1 }, { pv: 1, hp: 1 }].map(isOpen)).toEqual([true, false, true]);
+});
+
 test("commands have stamps only beside versions that were tested with them", () => {
   const isOpen = (version: string, Features = {}) =>
     gatesOf([server("a", version, Features)]).gates.isOpen("stamps");

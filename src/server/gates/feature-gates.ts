@@ -81,6 +81,14 @@ const GATES = {
    * values. See `history/purger.ts`.
    */
   purges: { isMetBy: ({ Features }) => Features["hp"] !== undefined, usedBy: noRecord },
+  /**
+   * Changes of one intention in an entry whose sources differ only after 4096 characters. The state
+   * machine of Rollcall 3.0.0 takes them for duplicates, and refuses the change.
+   */
+  "long source names": {
+    isMetBy: (tags) => !isRollcall(tags) || tags.Features["hp"] !== undefined,
+    usedBy: noRecord,
+  },
 } as const satisfies Readonly<Record<string, Gate>>;
 
 export type GateName = keyof typeof GATES;

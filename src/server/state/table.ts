@@ -29,6 +29,8 @@ export interface TableSchema<R, I extends string> {
   readonly key: (record: R) => string;
   /** The keys of a record in each secondary index: any number of distinct ones. */
   readonly indexes?: Readonly<Record<I, (record: R) => readonly string[]>>;
+  /** The indexes whose keys `sizeBytes` leaves out. */
+  readonly unmeasuredIndexes?: readonly string[];
   /** The properties of a record. The table counts the records that have each. */
   readonly counted?: (record: R) => readonly Property[];
   /**
@@ -48,6 +50,7 @@ interface SecondaryIndex<R, I extends string> {
   readonly name: I;
   readonly keys: (record: R) => readonly string[];
   readonly map: OrderedMap<R>;
+  readonly sizeOf: (key: string) => number;
 }
 
 export class Table<R, I extends string = never> {
@@ -80,6 +83,7 @@ export class Table<R, I extends string = never> {
       name,
       keys,
       map: copyOf === undefined ? new OrderedMap(schema.keyOrder) : copyOf.index(name).clone(),
+      sizeOf: schema.unmeasuredIndexes?.includes(name) ? () => 0 : sizeOfKey,
     }));
     this.#counts = copyOf === undefined ? new OrderedMap() : copyOf.#counts.clone();
     this.#queue =
@@ -154,10 +158,10 @@ export class Table<R, I extends string = never> {
       this.#primary.set(key, record);
     }
     this.#sizeBytes += this.#sizeOf(record) + (isNew ? sizeOfKey(key) : 0);
-    for (const { keys, map } of this.#indexes) {
+    for (const { keys, map, sizeOf } of this.#indexes) {
       for (const indexKey of keys(record)) {
         map.set(indexKey, record);
-        this.#sizeBytes += sizeOfKey(indexKey);
+        this.#sizeBytes += sizeOf(indexKey);
       }
     }
     if (this.#isQueued(record)) this.#queue.add(record);
@@ -243,22 +247,22 @@ export class Table<R, I extends string = never> {
 
   #removeFromIndexes(record: R): void {
     this.#sizeBytes -= this.#sizeOf(record);
-    for (const { keys, map } of this.#indexes) {
+    for (const { keys, map, sizeOf } of this.#indexes) {
       for (const indexKey of keys(record)) {
         map.delete(indexKey);
-        this.#sizeBytes -= sizeOfKey(indexKey);
+        this.#sizeBytes -= sizeOf(indexKey);
       }
     }
     if (this.#isQueued(record)) this.#queue.delete(record);
   }
 
   #removeAllFromIndexes(records: readonly R[]): void {
-    for (const { keys, map } of this.#indexes) {
+    for (const { keys, map, sizeOf } of this.#indexes) {
       // `flatMap` takes several times as long.
       const indexKeys: string[] = [];
       for (const record of records) for (const indexKey of keys(record)) indexKeys.push(indexKey);
       map.deleteAll(indexKeys);
-      for (const indexKey of indexKeys) this.#sizeBytes -= sizeOfKey(indexKey);
+      for (const indexKey of indexKeys) this.#sizeBytes -= sizeOf(indexKey);
     }
     this.#queue.deleteAll(records.filter((record) => this.#isQueued(record)));
     for (const record of records) {

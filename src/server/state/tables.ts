@@ -274,6 +274,9 @@ export const TABLES = {
     indexRow: "acl-tokens",
     ...TOKENS,
     indexes: { ...TOKENS.indexes, ...TOKEN_INDEXES },
+    // They would add up to half to the size of a token, so the backup of a full cluster of 3.0.0
+    // would no longer fit into its quota.
+    unmeasuredIndexes: Object.keys(TOKEN_INDEXES),
   }),
   aclPolicies: table(19, "ACLPolicy", OPAQUE_RECORD, {
     indexRow: "acl-policies",

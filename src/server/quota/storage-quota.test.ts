@@ -28,6 +28,7 @@ import {
   finishMigrationCommand,
   intentionCommand,
   Store,
+  systemMetadataCommand,
 } from "../state/index.ts";
 import { StorageQuota } from "./storage-quota.ts";
 import { legacyIntentionCommand, legacyIntentionsCommand } from "../state/legacy/testkit.ts";
@@ -146,6 +147,8 @@ test.each<[string, Command]>([
     "the maintenance of a service",
     withCheck({ CheckID: "_service_maintenance:web", Status: "critical" }),
   ],
+  // The deletion of a token does not wait for its mark, so the quota must not refuse only the mark.
+  ["the mark of a deleted token", systemMetadataCommand("deleted-initial-token-0", "true")],
   ["a delete of a token", aclCommand.deleteTokens(SESSION)],
   ["a delete of a config entry", entry("delete")],
   ["another port and tag", withCheck({}, { ...WEB, Port: 81, Tags: ["v2"] })],

@@ -171,3 +171,14 @@ test("one command deletes a tree of any size", () => {
   apply(kvs("delete-tree", "tree/"));
   expect(store.view().keysUnder("tree/")).toEqual([]);
 });
+
+test("the deletion of a tree wakes the readers of exactly its keys", () => {
+  const { store, apply } = storeWithSessions();
+  const keys = ["tree", "tree0", ...Array.from({ length: 70 }, (_, at) => `tree/${at}`)];
+  for (const key of keys) apply(kvs("lock", key, { Session: A }));
+  const reads = keys.map((key) => store.read(key, (view) => ({ entry: view.key(key) })));
+  apply(kvs("delete-tree", "tree/"));
+  expect(keys.filter((_, at) => !reads[at]?.isStale)).toEqual(["tree", "tree0"]);
+  const { kv, tombstones } = store.tables;
+  expect([kv.size, kv.index("locked").size, tombstones.size]).toEqual([2, 2, 1]);
+});

@@ -94,8 +94,6 @@ export async function deriveConfig({
   const { receivers, expect } = deriveNotify(settings, findings);
   putAt(copied, "notify.receivers", receivers);
   putAt(copied, "notify.expect", expect);
-  // The decoder skips line breaks, but the key is also compared with those in the keyring file.
-  putAt(copied, "gossip.encrypt", settings.text("encrypt").replaceAll(/[\r\n]/g, ""));
   putFields(copied, "gossip.lan", pools.lan);
   putFields(copied, "gossip.wan", pools.wan);
 

@@ -60,7 +60,9 @@ export async function readKeyring(
   }
   const keys = parseKeyringFile(content, keyringFile);
   const stored = { keyring: createKeyring(keys), keyringFile };
-  if (encrypt === "" || keys.includes(encrypt)) return stored;
+  // The texts of one key can differ in line breaks.
+  const isConfigured = (key: string) => sameBytes(decodeBase64(key), decodeBase64(encrypt));
+  if (encrypt === "" || keys.some(isConfigured)) return stored;
   const keyAdvice = `The key in encrypt is not in ${keyringFile}, which overrides it. To use that key, delete the file and restart the agent`;
   logger.warn("keyring doesn't include key provided with -encrypt, using keyring", {
     keyring: pool.toUpperCase(),

@@ -6,8 +6,8 @@ const responses = [{ status: 200, body: "true" }];
 const runImport = (data: string) => runScripted({ args: ["kv", "import", data], responses });
 
 test.each([
-  ["kv.json", "To import a file, put @ before its name: @kv.json"],
-  ["2024.json", "To import a file, put @ before its name: @2024.json"],
+  ["kv.json", "To import a file, put @ before its name"],
+  ["2024.json", "To import a file, put @ before its name"],
   ['{"a": "b"}', 'The data must be a list in the format of "rollcall kv export"'],
   ['[{"key": "a", "valeu": "MQ=="}]', 'unknown field "valeu"'],
   ['[{"key": "a"}, {"key": "b", "namespace": "shop"}]', 'b belongs to the "shop" namespace'],
@@ -25,4 +25,18 @@ test.each([
   const { exitCode, requests } = await runImport(data);
   expect(requests).toEqual([{ request: "PUT /v1/kv/a", body: "1" }]);
   expect(exitCode).toBe(0);
+});
+
+test("doesn't repeat its argument, which can be the content of a file", async () => {
+  const { stderr } = await runImport("password=hunter2");
+  expect(stderr).toContain("Cannot unmarshal data");
+  expect(stderr).not.toContain("hunter2");
+});
+
+test("keeps the expiry time in a response of the HTTP API", async () => {
+  const withField = async (name: string) =>
+    (await runImport(`[{"Key": "a", "Value": "MQ==", "${name}": 9000000000000}]`)).requests;
+  const requests = await withField("ExpiresAt");
+  expect(requests[0]?.body).toContain('"ExpiresAt":9000000000000');
+  expect(requests).toEqual(await withField("expires_at"));
 });

@@ -27,7 +27,9 @@ const Entry = struct("Entry", {
   // Consul Enterprise exports these.
   namespace: text(),
   partition: text(),
-  // The response of `GET /v1/kv/?recurse` can be imported too. These fields describe the source.
+  // The response of `GET /v1/kv/?recurse` can be imported too.
+  ExpiresAt: int(),
+  // These fields of that response describe the source, and aren't imported.
   LockIndex: uint64(),
   Session: text(),
   CreateIndex: uint64(),
@@ -82,7 +84,9 @@ Usage: rollcall kv import [DATA]
         progress.print(batch.map(({ key }) => `Imported: ${key}\n`).join(""));
         continue;
       }
-      for (const [i, { key, value, flags, expires_at: expiresAt }] of batch.entries()) {
+      for (const [i, entry] of batch.entries()) {
+        const { key, value, flags } = entry;
+        const expiresAt = expiryOf(entry);
         progress.set(`Importing key ${at + i + 1} of ${all.length}`);
         const bytes = decodeValue(entries[at + i]?.key ?? key, value);
         if (expiresAt !== 0 && expiresAt <= context.platform.clock.wallMs()) {
@@ -138,8 +142,10 @@ async function writeTogether(api: ApiClient, batch: readonly Entry[]): Promise<b
  * Whether a transaction treats an entry as a single write does. That write refuses a key with a
  * leading slash or an unprintable character.
  */
-const isPlain = ({ key, expires_at }: Entry): boolean =>
-  expires_at === 0 && /^(?!\/)[\p{L}\p{M}\p{N}\p{P}\p{S} ]+$/u.test(key);
+const isPlain = (entry: Entry): boolean =>
+  expiryOf(entry) === 0 && /^(?!\/)[\p{L}\p{M}\p{N}\p{P}\p{S} ]+$/u.test(entry.key);
+
+const expiryOf = (entry: Entry): number => entry.expires_at || entry.ExpiresAt;
 
 function decodeValue(key: string, value: string): Uint8Array {
   try {
@@ -166,11 +172,11 @@ async function readEntries(argument: string, context: CommandContext): Promise<r
   }
 }
 
-/** Returns the advice for data that isn't a list. */
+/** Returns the advice for data that isn't a list. It omits the data, which can be secret. */
 const adviceFor = (argument: string): string =>
   /^(?:-$|@|\s*\{)/.test(argument)
     ? 'The data must be a list in the format of "rollcall kv export", such as [{"key": "a", "value": "BASE64"}].'
-    : `To import a file, put @ before its name: @${argument}`;
+    : "To import a file, put @ before its name, as in @app.json.";
 
 /** Refuses an entry that could overwrite the same key of another namespace or partition. */
 function requireDefaultScope(entry: Entry): void {

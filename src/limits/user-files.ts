@@ -14,7 +14,7 @@ interface TextOptions {
   readonly maxBytes?: number;
   /**
    * Whether invalid bytes become U+FFFD. Only for formats such as PEM, whose content is ASCII and
-   * whose comments can be in any code page.
+   * whose comments can be in any code page, and for files that are about to be replaced.
    */
   readonly toleratesInvalidBytes?: boolean;
 }

@@ -116,6 +116,19 @@ test("follows no link that the former owner of the directory has left in it", as
   });
 });
 
+test("repairs a file that contains invalid bytes", async () => {
+  const { exported, read } = await createOperator();
+  const machine = simPlatform({ seed: 2 });
+  const input = await exported("server-1");
+  await installOn(machine, input);
+  const path = "/etc/rollcall.d/agent.hcl";
+  await machine.disk.replace(path, Buffer.from([0xc3, 0x28, 0xff]));
+
+  expect(await installOn(machine, input, ["-force"])).toMatchObject({ exitCode: 0 });
+  const repaired = Buffer.from((await machine.disk.read(path)) ?? "").toString();
+  expect(repaired).toBe(await read("secure/server-1/agent.hcl"));
+});
+
 test("deletes temporary files that it would otherwise write through", async () => {
   const { exported } = await createOperator();
   const machine = simPlatform({ seed: 2 });

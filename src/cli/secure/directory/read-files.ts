@@ -6,9 +6,12 @@ import { canonicalAddress } from "../cluster-files.ts";
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
-/** Returns the text of a file, or "" if it is missing. */
+/**
+ * Returns the text of a file, or "" if it is missing. Invalid bytes are no error, because commands
+ * read a damaged file before they replace it.
+ */
 export const readOptionalFile = async (disk: Disk, path: string): Promise<string> =>
-  (await readOptionalText(disk, path)) ?? "";
+  (await readOptionalText(disk, path, { toleratesInvalidBytes: true })) ?? "";
 
 /** Lists the subdirectories, except the hidden ones in which commands work. */
 export const listDirectories = async (disk: Disk, path: string): Promise<readonly string[]> =>

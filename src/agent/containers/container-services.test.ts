@@ -83,6 +83,22 @@ describe("the services of a container", () => {
       inNetwork("bridge", { IPAddress: "172.17.0.2" }),
       ["n1:web.1:80 web 172.17.0.2:80"],
     ],
+    [
+      "a routed port, which has no port on the host",
+      {
+        ...container(OWN_PORT),
+        NetworkSettings: {
+          Ports: { "80/tcp": [{ HostIp: "0.0.0.0", HostPort: "" }] },
+          Networks: { routed: { IPAddress: "172.18.0.2" } },
+        },
+      },
+      ["n1:web.1:80 web 172.18.0.2:80"],
+    ],
+    [
+      "a port that is routed for only one address family",
+      container({ SERVICE_NAME: "web" }, { "80/tcp": [{ HostIp: "::", HostPort: "" }, PUBLISHED] }),
+      ["n1:web.1:80 web :8080"],
+    ],
     ["no address", inNetwork("bridge", { IPAddress: "" }), []],
     ["no network", inNetwork("none"), []],
     [

@@ -263,9 +263,12 @@ function publishedPortsOf(
   { NetworkSettings, networkOwner }: Inspection,
   ownPort: string | undefined,
 ): PortBindings {
-  const ports = NetworkSettings?.Ports ?? {};
-  if (networkOwner === undefined || !ownPort) return ports;
-  return Object.fromEntries(Object.entries(ports).filter(([key]) => key.startsWith(`${ownPort}/`)));
+  const prefix = networkOwner !== undefined && ownPort ? `${ownPort}/` : "";
+  const ports = Object.entries(NetworkSettings?.Ports ?? {})
+    .filter(([key]) => key.startsWith(prefix))
+    // In a routed network of Docker, a binding has no port on the host.
+    .map(([key, bindings]) => [key, bindings?.filter(({ HostPort }) => HostPort) ?? []] as const);
+  return Object.fromEntries(ports);
 }
 
 interface Endpoint {

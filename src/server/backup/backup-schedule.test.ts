@@ -335,6 +335,20 @@ test("makes a backup that became due while the machine was suspended", async () 
   await eventually(platform, () => schedule.status.Index, 102);
 });
 
+test("continues to make backups after the clock was set back by a year", async () => {
+  const platform = simPlatform({ seed: 1 });
+  const schedule = scheduleOn(platform);
+  using _leading = schedule.start();
+  await eventually(platform, () => schedule.status.Index, 101);
+  platform.clock.jumpWall(-365 * 24 * 60 * MINUTE_MS);
+  for (const index of [102, 103]) {
+    await platform.clock.run(61 * MINUTE_MS);
+    await eventually(platform, () => schedule.status.Index, index);
+  }
+  const left = ["102-aaaaaaaa.snap", "103-aaaaaaaa.snap", "101-aaaaaaaa.snap"];
+  expect((await filesOn(platform)).toSorted()).toEqual(left.toSorted());
+});
+
 const { clock: keyClock } = simPlatform({ seed: 1 });
 const [KEY, OTHER_KEY] = [await createAgeSecretKey(keyClock), await createAgeSecretKey(keyClock)];
 const OTHER_PUBLIC_KEY = (await agePublicKeyOf(keyClock, OTHER_KEY)) ?? "";

@@ -181,7 +181,9 @@ export class BackupSchedule {
       await this.#readBack(storage, unread, signal);
     }
 
-    const newest = newestBackup(stored);
+    // A backup from the future would stop the schedule until the clock has reached its time.
+    const latestMs = platform.clock.wallMs() + intervalMs;
+    const newest = newestBackup(stored.filter(({ wallMs }) => wallMs <= latestMs));
     let delayMs = 0;
     if (newest === undefined || (await this.#isIntact(storage, newest, signal))) {
       this.#newest = newest;

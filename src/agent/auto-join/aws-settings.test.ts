@@ -53,6 +53,8 @@ test.each<Row>([
   // Reading a directory fails, as does reading a file of another user.
   ["instance", {}, { [`${CONFIG}/x`]: "", [`${CREDENTIALS}/x`]: "" }],
   ["instance", { AWS_PROFILE: "default" }, { [CONFIG]: "[default]\nregion = us-west-2" }],
+  ["instance", {}, { [CONFIG]: "[default]\nmfa_serial = x" }],
+  ["colon", {}, { [CREDENTIALS]: `[default]\n${keys("colon").replaceAll(" =", ":")}` }],
   ["old-name", { AWS_ACCESS_KEY: "old-name", AWS_SECRET_KEY: "s" }, {}],
   ["config", BACKUP, profile(keys("config"))],
   ["config", { AWS_DEFAULT_PROFILE: "backup" }, profile(keys("config"))],

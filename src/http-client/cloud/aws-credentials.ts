@@ -80,13 +80,7 @@ function fromEnvironment({ platform: { host } }: Aws): Found {
 }
 
 /** The settings of a profile that need another program or a person. */
-const UNSUPPORTED = [
-  "credential_process",
-  "login_session",
-  "mfa_serial",
-  "sso_session",
-  "sso_start_url",
-];
+const UNSUPPORTED = ["credential_process", "login_session", "sso_session", "sso_start_url"];
 
 /** Returns undefined only if the user has chosen no profile, and the default has no credentials. */
 async function fromProfile(aws: Aws, region: string): Promise<Found> {
@@ -116,6 +110,7 @@ async function fromProfile(aws: Aws, region: string): Promise<Found> {
       throw new Error(`AWS profile "${name}" has no credentials${reason ? `: ${reason}` : ""}`);
     }
 
+    if (profile.has("mfa_serial")) throw fail("mfa_serial is not supported");
     if (tokenFile !== undefined) return assumeRole(aws, region, profile, { tokenFile });
     const credentials =
       source === undefined

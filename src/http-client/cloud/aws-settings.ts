@@ -56,15 +56,15 @@ function parseSections(text: string): Sections {
   let block = { prefix: "", indent: 0 };
   for (const written of text.split("\n")) {
     const line = written.replace(/(^|\s)[#;].*/s, "").trim();
-    const equals = line.indexOf("=");
+    const separator = line.search(/[=:]/);
     if (line.startsWith("[")) {
       const heading = (line.slice(1).split("]", 1)[0] ?? "").trim().replace(/\s+/, " ");
       section = sections.get(heading) ?? new Map<string, string>();
       sections.set(heading, section);
       block = { prefix: "", indent: 0 };
-    } else if (equals > 0) {
-      const name = line.slice(0, equals).trim().toLowerCase();
-      const value = line.slice(equals + 1).trim();
+    } else if (separator > 0) {
+      const name = line.slice(0, separator).trim().toLowerCase();
+      const value = line.slice(separator + 1).trim();
       const indent = written.search(/\S/);
       if (indent <= block.indent) block = { prefix: "", indent: 0 };
       if (value === "") block = { prefix: `${name}.`, indent };

@@ -73,7 +73,9 @@ export async function requestOnce(
   if (statusCode >= 200 && statusCode < 300) return response;
   const { origin, pathname } = new URL(rest.url);
   const text = new TextDecoder().decode(body).replace(/\s+/g, " ").trim();
-  const reason = text === "" ? "" : `: ${text.slice(0, ERROR_MAX_CHARS)}`;
+  // S3 repeats a session token that it refuses.
+  const shown = text.replace(/<Token-\d+>.*/, "").slice(0, ERROR_MAX_CHARS);
+  const reason = shown === "" ? "" : `: ${shown}`;
   const message = `${method} ${origin}${pathname}: ${statusCode} ${statusText}${reason}`;
   throw responseError(message, statusCode, text);
 }

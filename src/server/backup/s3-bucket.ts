@@ -87,7 +87,9 @@ export class Bucket {
       const isInHost =
         profileIn(aws).get("s3.addressing_style") === "virtual" ||
         (!isCustom && isAwsSettingOn(aws, "use_fips_endpoint"));
-      this.#url = isInHost ? endpoint.replace("://", `://${bucket}.`) : `${endpoint}/${bucket}`;
+      // A name in front of an IP address is no valid host.
+      const hosted = endpoint.replace("://", `://${bucket}.`);
+      this.#url = isInHost && URL.canParse(hosted) ? hosted : `${endpoint}/${bucket}`;
       return;
     }
 

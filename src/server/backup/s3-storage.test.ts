@@ -88,6 +88,21 @@ test.each([
   expect(bucket.requests).toHaveLength(count);
 });
 
+test("a backup is deleted if the repeated request finds it gone, as in Google Cloud", async () => {
+  const { platform, bucket } = await setUp();
+  const faults = [s3Error(404, "NoSuchKey"), FAULTS["a lost reply"]];
+  bucket.faultFor = ({ method }) => (method === "DELETE" ? faults.pop() : undefined);
+  await useStorage(platform, SMALL);
+  expect(faults).toEqual([]);
+});
+
+test("an error omits the session token that S3 repeats in its response", async () => {
+  const { platform, bucket } = await setUp();
+  const body = "<Error><Code>InvalidToken</Code><Token-0>s3cret</Token-0></Error>";
+  bucket.faultFor = () => (response) => response.writeHead(400).end(body);
+  await expect(useStorage(platform, SMALL)).rejects.toThrow(/InvalidToken(?!.*s3cret)/);
+});
+
 test("sends the checksum that Object Lock requires with each object and part", async () => {
   const { platform, bucket } = await setUp();
   bucket.isLocked = true;
@@ -104,6 +119,7 @@ test.each([
     true,
     "s3 =\n addressing_style = virtual",
   ],
+  ["in the path of an IP address", "127.0.51.9", false, "s3 =\n addressing_style = virtual"],
 ])("uses a bucket that must be %s", async (_, host, isInHost, settings) => {
   const { platform, bucket } = await setUp();
   bucket.isInHost = isInHost;

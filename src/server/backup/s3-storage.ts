@@ -59,7 +59,14 @@ export async function s3Storage(cloud: Cloud, location: S3Location): Promise<Bac
       }
     },
     isSeparateFrom: async () => true,
-    remove: ({ text }) => bucket.send({ method: "DELETE", key: prefix + text }, ignoreResponse),
+    async remove({ text }) {
+      try {
+        await bucket.send({ method: "DELETE", key: prefix + text }, ignoreResponse);
+      } catch (error) {
+        // Some services refuse the repetition of a request whose reply was lost.
+        if (!(error instanceof CloudError && error.code === "NoSuchKey")) throw error;
+      }
+    },
   };
 }
 

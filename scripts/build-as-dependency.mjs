@@ -21,7 +21,10 @@ if (gitUrl !== undefined && isGlobal) {
 
 // `npm ci` and `npm install` in the checkout also run this script, but without this variable.
 const isDependency = env["npm_package_resolved"] !== undefined;
-if (isDependency && existsSync(new URL("../src", import.meta.url))) {
+// `npm pack` sets the variable too. It has run `prepack` for a folder, but not for a Git URL.
+const isPacking = env["npm_command"] === "pack" || env["npm_command"] === "publish";
+const isBuilt = isPacking && existsSync(new URL("../dist", import.meta.url));
+if (isDependency && !isBuilt && existsSync(new URL("../src", import.meta.url))) {
   const { NPM, runOrExit } = await import("./run-program.mjs");
   // npm passes on the flags of the user's command, and `npm ci` refuses to run with `--global`.
   const build = [...NPM, "run", "prepack", "--global=false", "--location=project"];

@@ -4,6 +4,7 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { parseBackupLocation } from "../../config/index.ts";
+import { RollcallError } from "../../errors/index.ts";
 import { secondsTimestamp } from "../../platform/index.ts";
 import { simPlatform, type SimPlatform } from "../../platform/sim/index.ts";
 import { backupName } from "./backup-name.ts";
@@ -94,6 +95,21 @@ test("a backup is deleted if the repeated request finds it gone, as in Google Cl
   bucket.faultFor = ({ method }) => (method === "DELETE" ? faults.pop() : undefined);
   await useStorage(platform, SMALL);
   expect(faults).toEqual([]);
+});
+
+test("a command can tell the errors of settings, listings and reads from bugs", async () => {
+  const { platform, bucket } = await setUp();
+  const { clock, host } = platform;
+  const storage = await clock.until(open(platform));
+  await clock.until(storage.write(NAME, Readable.from([SMALL])));
+  const denied = s3Error(403, "AccessDenied");
+  bucket.faultFor = ({ headers }) => (headers.range === undefined ? undefined : denied);
+  await expect(clock.until(buffer(storage.read(NAME)))).rejects.toThrow(RollcallError);
+  bucket.faultFor = () => denied;
+  await expect(clock.until(buffer(storage.read(NAME)))).rejects.toThrow(RollcallError);
+  await expect(clock.until(storage.list())).rejects.toThrow(RollcallError);
+  host.setEnv("AWS_MAX_ATTEMPTS", "0");
+  await expect(clock.until(open(platform))).rejects.toThrow(RollcallError);
 });
 
 test("an error omits the session token that S3 repeats in its response", async () => {

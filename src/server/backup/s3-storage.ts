@@ -9,7 +9,7 @@ import {
   xmlText,
   type Cloud,
 } from "../../http-client/cloud/index.ts";
-import { refused } from "../../errors/index.ts";
+import { messageOf, refused } from "../../errors/index.ts";
 import { ByteSource } from "../snapshot/index.ts";
 import { parseBackupName } from "./backup-name.ts";
 import type { BackupStorage } from "./backup-storage.ts";
@@ -22,10 +22,15 @@ interface StoredObject {
 
 const ignoreResponse = (): void => {};
 
+/** Commands print any other kind of error as a bug, with its stack. */
+function refuse(error: unknown): never {
+  throw refused(messageOf(error));
+}
+
 /** Returns the storage for the backups under a prefix of a bucket. */
 export async function s3Storage(cloud: Cloud, location: S3Location): Promise<BackupStorage> {
   const { prefix } = location;
-  const bucket = await Bucket.open(cloud, location);
+  const bucket = await Bucket.open(cloud, location).catch(refuse);
 
   return {
     list: async () =>
@@ -49,13 +54,12 @@ export async function s3Storage(cloud: Cloud, location: S3Location): Promise<Bac
       if (object === undefined) throw refused(`${key} is not in the bucket`);
       for (let at = 0; at < object.sizeBytes; at += PART_BYTES) {
         const end = Math.min(at + PART_BYTES, object.sizeBytes);
-        yield await bucket.send(
-          { key, headers: { range: `bytes=${at}-${end - 1}` } },
-          ({ body }) => {
+        yield await bucket
+          .send({ key, headers: { range: `bytes=${at}-${end - 1}` } }, ({ body }) => {
             if (body.length === end - at) return body;
             throw new CloudError(`${key}: received an incomplete part`, { isTemporary: true });
-          },
-        );
+          })
+          .catch(refuse);
       }
     },
     isSeparateFrom: async () => true,
@@ -122,5 +126,5 @@ function listObjects(bucket: Bucket, prefix: string): Promise<readonly StoredObj
       sizeBytes: Number(xmlText(object, "Size")),
     }));
     return { items, next: xmlText(result, "NextContinuationToken") };
-  });
+  }).catch(refuse);
 }

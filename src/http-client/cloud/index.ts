@@ -2,6 +2,7 @@
  * Requests to the APIs of cloud providers, with the credentials of this machine. Auto-join, backups
  * in a bucket and logins to Vault load this module at their first use.
  */
+export type { BytesResponse } from "../index.ts";
 export { parseArguments, type Arguments } from "./arguments.ts";
 export { AwsCredentialCache } from "./aws-credential-cache.ts";
 export { findAwsCredentials } from "./aws-credentials.ts";

@@ -19,11 +19,11 @@ import {
   withRetries,
   xmlText,
   type Aws,
+  type BytesResponse,
   type Cloud,
   type XmlElement,
 } from "../../http-client/cloud/index.ts";
 import { messageOf } from "../../errors/index.ts";
-import type { BytesResponse } from "../../http-client/index.ts";
 
 /**
  * The size of the parts in which backups are written and read. S3 accepts no smaller parts, and at

@@ -157,6 +157,8 @@ describe("the flags of Consul", () => {
       ({ args, exchanges }) =>
         commandOf(args) === command &&
         exchanges.length > 0 &&
+        // Consul ignores a service's flags beside a file, and Rollcall refuses them.
+        !/^services register -\S+ \w+\.\w+$/.test(args.join(" ")) &&
         !args.some((word) => [...SHARED].some((name) => word.startsWith(`-${name}`))),
     );
     const line = EXAMPLES.find((example) => example.command === command)?.line ?? "";

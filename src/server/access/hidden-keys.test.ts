@@ -86,9 +86,15 @@ test.each([
   const rules = 'key_prefix "mine/" { policy = "write" }';
   const { apply, delegate, Token } = await setUp(rules, ["hr/salary", "hr/sick", "mine/shift"]);
   apply(kvs("delete", "hr/sick"));
-  const spies = (["entries", "entriesFrom", "forPrefix", "prefixesOf"] as const).map((name) =>
-    vi.spyOn(OrderedMap.prototype, name),
-  );
+  const searches = [
+    "collectInSteps",
+    "entries",
+    "entriesFrom",
+    "forPrefix",
+    "prefixesOf",
+    "values",
+  ] as const;
+  const spies = searches.map((name) => vi.spyOn(OrderedMap.prototype, name));
   const searched = () => spies.flatMap(({ mock }) => mock.calls.map(([key]) => key));
   for (const key of ["hr/s", "mine/s"]) {
     await delegate.call(method, query({ ...argsOf(key), Token }) as never);
@@ -111,10 +117,11 @@ test("a list does not search for each of thousands of rules", async () => {
   const rules = Array.from({ length: 2000 }, (_, at) => `key_prefix "${at}/" { policy = "read" }`);
   const { apply, delegate, Token } = await setUp(rules.join("\n"), ["500/a", "700/a"]);
   apply(kvs("delete", "700/a"));
-  const search = vi.spyOn(OrderedMap.prototype, "entriesFrom");
+  const ofTombstones = vi.spyOn(OrderedMap.prototype, "entriesFrom");
+  const ofKeys = vi.spyOn(OrderedMap.prototype, "collectInSteps");
   const { value } = await delegate.call("KVS.List", query({ Key: "", Token }));
   expect(value.Entries).toMatchObject([{ Key: "500/a" }]);
-  expect(search).toHaveBeenCalledTimes(4);
+  expect(ofTombstones.mock.calls.length + ofKeys.mock.calls.length).toBe(4);
 });
 
 test.each([

@@ -117,6 +117,12 @@ test.each([
   ["a.hcl", `${PROXY}Config { a = 1.50 b = .5 }`, { Config: { a: 1.5, b: 0.5 } }],
   ["a.hcl", `${RESOLVER}ConnectTimeout = 15000000000`, { ConnectTimeout: "15s" }],
   ["a.hcl", `${RESOLVER}ConnectTimeout = 1.5e10`, { ConnectTimeout: "15s" }],
+  ["a.hcl", `${RESOLVER}ConnectTimeout = 31536000000000000`, { ConnectTimeout: "8760h0m0s" }],
+  [
+    "a.hcl",
+    'Kind = "service-router" Name = "a" Routes = [{ Destination { RequestTimeout = -1 } }]',
+    { Routes: [{ Destination: { RequestTimeout: "-1ns" } }] },
+  ],
 ])("config write sends the values of %s as they are typed: %j", async (name, text, fields) => {
   expect((await run(`config write ${name}`, text)).bodies).toMatchObject([fields]);
 });
@@ -142,4 +148,12 @@ test.each([
 ])("services register warns about the unused part of %j", async (text, message) => {
   const { exitCode, stderr } = await run("services register a.hcl", text);
   expect([exitCode, stderr]).toEqual([0, expect.stringContaining(message)]);
+});
+
+test("services deregister names the checks that don't go with its services", async () => {
+  const text = `${WEB}checks = [{ name = "up" service_id = "web" ttl = "1m" }, { name = "disk" ttl = "1m" }]`;
+  expect(await run("services deregister a.hcl", text)).toMatchObject({
+    exitCode: 0,
+    stderr: "Warning: ignoring checks that belong to no service in these files: disk\n",
+  });
 });

@@ -73,6 +73,10 @@ test.each([
     'key "a" { policy = "write" }\nkey "a" { policy = "read" }',
     '2 ignored: "read" has no effect because "write" on line 1',
   ],
+  [
+    '{"key": {"a": [{"policy": "deny"},\n{"policy": "read"}]}}',
+    '2 ignored: "read" has no effect because "deny" on line 1',
+  ],
 ])("names the overridden level in %j", (rules, start) => {
   expect(faultsOf(rules)).toEqual([`${start} overrides it.`]);
 });

@@ -115,16 +115,9 @@ test("does not repeat a write whose outcome is unknown", async () => {
   expect([result.exitCode, linesOf(result)]).toEqual([1, ["GET", "PUT?cas=7"]]);
 });
 
-test.each([
-  'key_prefx "prod/" { policy = "deny" }',
-  'key_prefix "prod/*" { policy = "deny" }',
-  'key "prod/" { policy = "deny" }',
-  'key_prefix { policy = "deny" }',
-  'key_prefix "prod/" { policy = "deny" policy = "read" }',
-  'service "db" { policy = "read" intention = "deny" }',
-  'namespace "default" { key_prefix "prod/" { policy = "deny" } }',
-  'operator = "Deny"',
-])("the command refuses %s, and the API accepts it", async (rule) => {
+test.each(['key_prefix "prod/*" { policy = "deny" }', 'key "prod/" { policy = "deny" }'])(
+  "the command refuses %s, and the API accepts it",
+  async (rule) => {
   const Rules = `key_prefix "" { policy = "read" }\n${rule}`;
   const refusal = {
     exitCode: 1,
@@ -139,6 +132,39 @@ test.each([
     refusal,
   ]);
   await lab.call(`DELETE acl/policy/${id}`);
+});
+
+test.each([
+  'key_prefx "prod/" { policy = "deny" }',
+  'key_prefix { policy = "deny" }',
+  'key_prefix "prod/" { policy = "deny" policy = "read" }',
+  'service "db" { policy = "read" intention = "deny" }',
+  'namespace "default" { key_prefix "prod/" { policy = "deny" } }',
+  'operator = "Deny"',
+])("the command and the API refuse %s, but a stored policy can keep it", async (rule) => {
+  const policy = { Name: "typo", Rules: `key_prefix "" { policy = "read" }\n${rule}` };
+  expect(await lab.run(["acl policy create", "-name=typo", `-rules=${policy.Rules}`])).toMatchObject([
+    { exitCode: 1, stderr: expect.stringMatching(/deny rule has no effect.*\n +line 2: /) },
+  ]);
+  expect(await lab.send("PUT acl/policy", policy)).toMatchObject({
+    status: 500,
+    body: expect.stringContaining("A deny rule would be ignored. Fix or remove line 2: "),
+  });
+
+  const id = "33333333-3333-4333-8333-333333333333";
+  await lab.call("PUT acl/restore", { Policy: { ...policy, ID: id }, Index: 0 });
+  await lab.call(`PUT acl/policy/${id}`, { ...policy, Description: "d" });
+  await lab.call(`DELETE acl/policy/${id}`);
+});
+
+test.each([
+  'key_prefx "a" { policy = "read" }',
+  '{"key": {"a": [{"policy": "deny"}, {"policy": "read"}]}}',
+  'identity_prefix "" { policy = "deny" }',
+  'namespace "billing" { key_prefix "" { policy = "deny" } }',
+])("the API accepts %s, which leaves nothing open", async (Rules) => {
+  const { ID: id } = await lab.call("PUT acl/policy", { Name: "harmless", Rules });
+  expect(await lab.call(`DELETE acl/policy/${id}`)).toBe(true);
 });
 
 test("only warns about an ineffective grant, and about an exact name beside its prefix rule", async () => {

@@ -77,6 +77,7 @@ const CASES: readonly (readonly [Given, ...findings: string[]])[] = [
     tokenWith('{"acl": "read" "mesh": "deny"}'),
     "difference cut-policies: p: At 1:16: expected ',' or '}', so the rest would be ignored",
   ],
+  [tokenWith('key_prefx "a" { policy = "deny" }'), "difference ignored-rules: p: line 1"],
   [
     entry({ Kind: "service-resolver", Name: "a", ConnectTimeout: 15n }),
     "difference durations-without-unit: service-resolver a",

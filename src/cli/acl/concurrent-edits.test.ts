@@ -118,21 +118,22 @@ test("does not repeat a write whose outcome is unknown", async () => {
 test.each(['key_prefix "prod/*" { policy = "deny" }', 'key "prod/" { policy = "deny" }'])(
   "the command refuses %s, and the API accepts it",
   async (rule) => {
-  const Rules = `key_prefix "" { policy = "read" }\n${rule}`;
-  const refusal = {
-    exitCode: 1,
-    stderr: expect.stringMatching(/deny rule has no effect.*\n +line 2: /),
-  };
-  expect(await lab.run(["acl policy create", "-name=typo", `-rules=${Rules}`])).toMatchObject([
-    refusal,
-  ]);
+    const Rules = `key_prefix "" { policy = "read" }\n${rule}`;
+    const refusal = {
+      exitCode: 1,
+      stderr: expect.stringMatching(/deny rule has no effect.*\n +line 2: /),
+    };
+    expect(await lab.run(["acl policy create", "-name=typo", `-rules=${Rules}`])).toMatchObject([
+      refusal,
+    ]);
 
-  const { ID: id } = await lab.call("PUT acl/policy", { Name: "typo", Rules });
-  expect(await lab.run(["acl policy update", `-id=${id}`, "-description=d"])).toMatchObject([
-    refusal,
-  ]);
-  await lab.call(`DELETE acl/policy/${id}`);
-});
+    const { ID: id } = await lab.call("PUT acl/policy", { Name: "typo", Rules });
+    expect(await lab.run(["acl policy update", `-id=${id}`, "-description=d"])).toMatchObject([
+      refusal,
+    ]);
+    await lab.call(`DELETE acl/policy/${id}`);
+  },
+);
 
 test.each([
   'key_prefx "prod/" { policy = "deny" }',
@@ -143,7 +144,9 @@ test.each([
   'operator = "Deny"',
 ])("the command and the API refuse %s, but a stored policy can keep it", async (rule) => {
   const policy = { Name: "typo", Rules: `key_prefix "" { policy = "read" }\n${rule}` };
-  expect(await lab.run(["acl policy create", "-name=typo", `-rules=${policy.Rules}`])).toMatchObject([
+  expect(
+    await lab.run(["acl policy create", "-name=typo", `-rules=${policy.Rules}`]),
+  ).toMatchObject([
     { exitCode: 1, stderr: expect.stringMatching(/deny rule has no effect.*\n +line 2: /) },
   ]);
   expect(await lab.send("PUT acl/policy", policy)).toMatchObject({

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { loadConfig } from "../../config/index.ts";
+import { loadConfig, withoutSecrets } from "../../config/index.ts";
 import { platformWithFiles } from "../../config/testkit.ts";
 import { parseBootstrapEntries } from "./validate-entry.ts";
 
@@ -11,5 +11,9 @@ test("an entry in config_entries.bootstrap keeps its numbers as they are typed",
   const { config } = await loadConfig({ argv: ["-dev", "-hcl", hcl], platform });
   expect(parseBootstrapEntries(config.bootstrapEntries)).toMatchObject([
     { Meta: { version: "1.10" }, Config: { share: 0.5 } },
+  ]);
+  expect(withoutSecrets(["Entries", config.bootstrapEntries])).toMatchObject([
+    "Entries",
+    [{ config: { share: 0.5 } }],
   ]);
 });

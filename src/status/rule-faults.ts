@@ -124,9 +124,9 @@ const grantsOf = (settings: readonly Setting[]): readonly Grant[] =>
 function findOverridden(settings: readonly Setting[]): readonly RuleFault[] {
   const winners = new Map<Token, Token>();
   const latest = new Map<string, Token>();
-  for (const { keys, value } of settings.toReversed()) {
+  for (const { keys, value, blockAt } of settings.toReversed()) {
     if (value === undefined) continue;
-    const field = `${keys[1]?.range[0]} ${keys.map(wordOf).join(" ")}`;
+    const field = `${blockAt} ${keys.map(wordOf).join(" ")}`;
     const later = latest.get(field);
     if (later === undefined) latest.set(field, value);
     else winners.set(value, later);
@@ -204,25 +204,47 @@ export function findIneffectiveRules(rules: string): readonly RuleFault[] {
   ];
 }
 
+const isDenial = ({ value }: Setting): boolean => wordOf(value) === "deny";
+
+function ignoredDenialsIn(settings: readonly Setting[]): readonly RuleFault[] {
+  const complete = new Set(grantsOf(settings).map(({ name }) => name));
+  const denials = settings.filter(isDenial);
+  const levels = new Set(denials.map(({ value }) => value?.range));
+  return [
+    ...denials.flatMap((setting) => faultOf(setting, complete) ?? []),
+    ...findOverridden(settings).filter(({ range }) => levels.has(range)),
+  ].filter(({ isRefused }) => !isRefused);
+}
+
+/** Whether a rule is about something that exists only in other editions or versions of Consul. */
+function isAboutNothing({ keys: [resource, name] }: Setting): boolean {
+  if (ENTERPRISE_BLOCK.test(wordOf(resource))) return !"default".startsWith(wordOf(name));
+  return /^identity(_prefix)?$/.test(wordOf(resource));
+}
+
 /**
- * Returns the deny rules that the servers accept, but that deny nothing, or only a name that looks
- * like a pattern. The command line and the web UI refuse them. A policy that also has the prefix
- * rule for such a name is taken at its word.
+ * Returns the deny rules that are ignored, and so can leave access open. The servers refuse them in
+ * new rules.
+ */
+export function findIgnoredDenials(rules: string): readonly RuleFault[] {
+  if (!/deny/i.test(rules)) return [];
+  return ignoredDenialsIn(parseSettings(rules).settings.filter((one) => !isAboutNothing(one)));
+}
+
+/**
+ * Returns the deny rules that deny nothing, or only a name that looks like a pattern. The command
+ * line and the web UI refuse them. A policy that also has the prefix rule for such a name is taken
+ * at its word.
  */
 export function findIneffectiveDenials(rules: string): readonly RuleFault[] {
   const { settings } = parseSettings(rules);
-  const grants = grantsOf(settings);
-  const complete = new Set(grants.map(({ name }) => name));
-  const prefixRules = new Set(grants.map(({ kind, name }) => `${kind} "${name.text}"`));
-  const denials = settings.filter(({ value }) => wordOf(value) === "deny");
-  const levels = new Set(denials.map(({ value }) => value?.range));
+  const prefixRules = new Set(grantsOf(settings).map(({ kind, name }) => `${kind} "${name.text}"`));
   const faults = [
-    ...denials.flatMap((setting) => faultOf(setting, complete) ?? []),
-    ...findOverridden(settings).filter(({ range }) => levels.has(range)),
-    ...grantsOf(denials)
+    ...ignoredDenialsIn(settings),
+    ...grantsOf(settings.filter(isDenial))
       .filter((grant) => !prefixRules.has(prefixRuleOf(grant)))
       .flatMap((grant) => faultOfName(grant) ?? []),
-  ].filter(({ isRefused }) => !isRefused);
+  ];
   return [...new Map(faults.map((one) => [one.range, { ...one, isRefused: true }])).values()];
 }
 

@@ -12,6 +12,8 @@ export interface Token {
 export interface Setting {
   readonly keys: readonly Token[];
   readonly value?: Token;
+  /** The offset of the innermost block around the value. In JSON, several can share their keys. */
+  readonly blockAt?: number | undefined;
 }
 
 const TOKEN = /\s+|#.*|\/\/.*|\/\*[^]*?\*\/|"((?:\\.|[^"\\\n])*)"|([\w.-]+|[^])/g;
@@ -35,20 +37,23 @@ export function parseSettings(
 ): Readonly<{ settings: readonly Setting[]; stoppedAt: Token | undefined }> {
   const settings: Setting[] = [];
   const blocks: Token[][] = [];
+  const offsets: number[] = [];
   let keys: Token[] = [];
   let isValue = false;
   for (const token of tokensOf(rules)) {
     const mark = token.isQuoted ? "word" : token.text.replace(/^[\w.-]+$/, "word");
     if (mark === "word" && !isValue) keys.push(token);
     else if (mark === "word") {
-      settings.push({ keys: [...blocks.flat(), ...keys], value: token });
+      settings.push({ keys: [...blocks.flat(), ...keys], value: token, blockAt: offsets.at(-1) });
       keys = [];
     } else if (mark === "{" || mark === "[") {
       blocks.push(keys);
+      offsets.push(token.range[0]);
       if (keys.length > 0) settings.push({ keys: blocks.flat() });
       keys = [];
     } else if (mark === "}" || mark === "]") {
       if (keys.length > 0 || blocks.pop() === undefined) return { settings: [], stoppedAt: token };
+      offsets.pop();
     } else if (!"=:,".includes(mark)) return { settings: [], stoppedAt: token };
     isValue = mark === "=" || mark === ":";
   }

@@ -7,6 +7,7 @@ import {
   type AclPolicy,
   type AclPolicyListStub,
 } from "../../model/index.ts";
+import { findIgnoredDenials } from "../../status/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
 import { findUpdated, newId, missingRecord, requireLookupId, type RecordLookup } from "./acl-id.ts";
 import { findAll, policyLookup, withLowerCaseDatacenters } from "./acl-links.ts";
@@ -41,8 +42,9 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
   "ACL.PolicySet": async (context, { Policy: given }) => {
     const { acl } = context.store.view();
     const known = checkPolicy(given, policyLookup(acl));
-    // This check is not in `checkPolicy`, because an undo must be able to restore any stored rules.
+    // These checks are not in `checkPolicy`, because an undo must be able to restore any rules.
     requireUncutRules(given.Rules, known?.Rules);
+    if (given.Rules !== known?.Rules) requireNoIgnoredDenial(given.Rules);
     const ID = known?.ID ?? newId(context, (id) => acl.policy(id) !== undefined);
     const policy = { ...withLowerCaseDatacenters(given), ID, Syntax: 0 };
     valueOf(await context.apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) })));
@@ -60,6 +62,12 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
     return policy.Name;
   },
 };
+
+function requireNoIgnoredDenial(rules: string): void {
+  const [fault] = findIgnoredDenials(rules);
+  if (fault === undefined) return;
+  throw refused(`A deny rule would be ignored. Fix or remove line ${fault.line}: ${fault.text}`);
+}
 
 const stubOf = (policy: AclPolicy): AclPolicyListStub => {
   const { ID, Name, Description, Datacenters, Hash, CreateIndex, ModifyIndex } = policy;

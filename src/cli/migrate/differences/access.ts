@@ -1,5 +1,6 @@
 /** The differences in access control and TLS. */
 import { EXTERNAL_NODE_META } from "../../../model/index.ts";
+import { findIgnoredDenials } from "../../../status/index.ts";
 import {
   agents,
   all,
@@ -44,9 +45,16 @@ export const ACCESS_CONTROL: Rows = {
     subject: "Part of an ACL policy has no effect, such as a misspelled `key_prefx`",
     consul: "The part is silently ignored",
     rollcall:
-      "The part is ignored too, but the web UI and the `acl policy` commands warn about it, and refuse to save it if it is a deny rule",
+      "New rules are rejected if the part is a deny rule. Otherwise it is ignored too, and the web UI and the `acl policy` commands warn about it. Stored policies keep their meaning",
     reason: "A misspelled deny rule leaves access open",
-    noDetector: "Tokens keep the same permissions",
+    difference: [
+      "These policies have a deny rule that is ignored. They keep their meaning, but Rollcall rejects such a rule when you create a policy or change its rules. Fix them, and the files that they came from.",
+      ({ snapshot }) =>
+        snapshot.state.acl.policies().flatMap(({ Name, Rules }) => {
+          const [fault] = findIgnoredDenials(Rules);
+          return fault === undefined ? [] : `${Name}: line ${fault.line}`;
+        }),
+    ],
   },
   "acl-case": {
     subject: "Node, service, session and query names in ACL rules",

@@ -1,4 +1,5 @@
 /** Hides the secrets of the configuration where clients and readers of the log can see it. */
+import { JsonNumber } from "../encoding/json/index.ts";
 
 /** The second part has the other credentials of logins to Vault. */
 const SECRET =
@@ -60,6 +61,8 @@ export function hideSecrets(value: unknown): unknown {
     return value.map((item, i) => (isAfterFlag(i) ? "hidden" : hideSecrets(item)));
   }
   if (typeof value === "string") return withoutSecretParts(value);
+  // Bootstrap entries keep their numbers as they were typed.
+  if (value instanceof JsonNumber) return Number(value.text);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(withoutSecrets));
 }

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { formatErrorList, RollcallError } from "../../errors/index.ts";
-import { parseDuration, parseTime } from "../../encoding/go/index.ts";
+import { DURATION_MAX_NS, parseDuration, parseTime } from "../../encoding/go/index.ts";
 import {
   isJsonObject,
   isRoundedInteger,
@@ -113,9 +113,11 @@ const NAME_MAX = 200;
 const shorten = (name: string): string =>
   name.length > NAME_MAX ? `${name.slice(0, NAME_MAX)}…` : name;
 
-/** Whether a number of nanoseconds is so small that its author meant seconds or milliseconds. */
-const lacksUnit = (nanoseconds: number): boolean =>
-  nanoseconds !== 0 && Math.abs(nanoseconds) < 1e6;
+/**
+ * Whether a number of nanoseconds is so small that its author meant seconds or milliseconds. A
+ * negative number turns a timeout off, whatever its unit.
+ */
+const lacksUnit = (nanoseconds: number): boolean => nanoseconds > 0 && nanoseconds < 1e6;
 
 /** Whether a stored entry has a duration that `decodeConfigEntry` refuses as a plain number. */
 export function hasDurationWithoutUnit(entry: ConfigEntry): boolean {
@@ -253,7 +255,7 @@ class Decoder {
         );
         return 0;
       }
-      if (Number.isSafeInteger(number)) return number;
+      if (Number.isInteger(number) && Math.abs(number) < DURATION_MAX_NS) return number;
     }
     const duration = typeof value === "string" ? parseDuration(value) : undefined;
     if (duration !== undefined) return duration;

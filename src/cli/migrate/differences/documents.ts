@@ -52,7 +52,7 @@ export const DOCUMENTS: Rows = {
   },
   "durations-without-unit": {
     subject:
-      "A duration below 1,000,000 without a unit in a config entry, such as `ConnectTimeout = 15`",
+      "A positive duration below 1,000,000 without a unit in a config entry, such as `ConnectTimeout = 15`",
     consul: "The number means nanoseconds",
     rollcall: "The write is rejected. Stored entries keep their values",
     reason: "The author almost certainly meant seconds or milliseconds",

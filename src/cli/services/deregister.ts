@@ -1,9 +1,20 @@
 /** `rollcall services deregister`: deregisters services from the local agent. */
+import type { ServiceDefinition } from "../../model/index.ts";
 import { createApiClient } from "../api/api-client.ts";
 import { clientFlags, scopeFlags, serverFlags } from "../base/client-flags.ts";
-import { prefixErrors, Failure, type Command } from "../base/command.ts";
+import { prefixErrors, Failure, type Command, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
-import { idOf, readDefinitions } from "./registration.ts";
+import { idOf, readDefinitions, strayChecksOf } from "./registration.ts";
+
+/** Returns the services in the files. Their checks go with them, and other checks stay. */
+async function readServices(context: CommandContext): Promise<readonly ServiceDefinition[]> {
+  const definitions = await readDefinitions(context.args, context);
+  const stray = strayChecksOf(definitions).join(", ");
+  if (stray !== "") {
+    context.stderr(`Warning: ignoring checks that belong to no service in these files: ${stray}\n`);
+  }
+  return definitions.services;
+}
 
 export const servicesDeregister: Command = {
   name: "services deregister",
@@ -30,8 +41,7 @@ Usage: rollcall services deregister [options] [FILE...]
     if (args.length > 0 && id !== "") {
       throw new Failure("Service deregistration requires arguments or -id, not both.");
     }
-    const { services } =
-      id === "" ? await readDefinitions(args, context) : { services: [{ ID: id, Name: "" }] };
+    const services = id === "" ? await readServices(context) : [{ ID: id, Name: "" }];
     if (services.some((service) => idOf(service) === "")) {
       throw new Failure("Error: a service in these files has neither an ID nor a name");
     }

@@ -56,6 +56,17 @@ export async function readDefinitions(
 
 export const idOf = ({ ID, Name }: Pick<ServiceDefinition, "ID" | "Name">): string => ID || Name;
 
+/** Returns the IDs of the top-level checks that belong to none of the services. */
+export function strayChecksOf({
+  services,
+  checks,
+}: Pick<Definitions, "services" | "checks">): string[] {
+  const ids = new Set(services.map(idOf));
+  return checks
+    .filter(({ ServiceID }) => ServiceID === "" || !ids.has(ServiceID))
+    .map(({ CheckID, Name }) => CheckID || Name);
+}
+
 /**
  * Returns the services in configuration files, each with the checks that stand beside it. One
  * request then registers both, so the service is never healthy for lack of its check.
@@ -70,11 +81,10 @@ export async function readServiceFiles(
   { hasAgentIds = false } = {},
 ): Promise<readonly ServiceDefinition[]> {
   const { services, checks } = await readDefinitions(paths, context);
-  const ids = new Set(services.map(idOf));
-  const stray = checks.find(({ ServiceID }) => ServiceID === "" || !ids.has(ServiceID));
+  const [stray] = strayChecksOf({ services, checks });
   if (stray !== undefined) {
     throw new Failure(
-      `Error: the ${JSON.stringify(stray.CheckID || stray.Name)} check belongs to no service in these files. Move it into a "service" block, or set its service_id. To define a node check, use the agent's configuration.`,
+      `Error: the ${JSON.stringify(stray)} check belongs to no service in these files. Move it into a "service" block, or set its service_id. To define a node check, use the agent's configuration.`,
     );
   }
   if ([...services, ...services.flatMap(checksOfService), ...checks].some(({ Token }) => Token)) {

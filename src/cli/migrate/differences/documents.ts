@@ -66,7 +66,7 @@ export const DOCUMENTS: Rows = {
       "A repeated key or a second document in a file for `config write`, `intention create`, `kv import` or another command, or in `peers.json`",
     consul: "The values are merged, or one of them is ignored",
     rollcall:
-      "The file is rejected. In agent configuration and service definitions, a repeated key only causes a warning",
+      "The file is rejected. In agent configuration and service definitions, a repeated key only causes a warning, unless a `config_entries.bootstrap` entry gives one field different values in two blocks or spellings",
     reason: "Two merged `service-intentions` entries can allow traffic that neither one allows",
     noDetector: BY_FILES,
   },

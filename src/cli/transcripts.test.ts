@@ -25,8 +25,8 @@ const REMOVES_IDENTITY = /^acl token update \S+ -description=Changed$/;
 /** In these runs, Consul ignores a part of the input. `documents.test.ts` has our results. */
 const IGNORES_INPUT =
   /^(?:services (?:register (?:-(?:id|port)=\S+ web|both|nosvc)|deregister no(?:name|svc))|config write syntax|validate syn|intention create -file (?:bad|field))\.|^kv import .*"unknown"/;
-/** Our additions to Consul's output: the place of a syntax error, and a warning. */
-const ADDED = / \(line \d+, column \d+\)|^Warning: ignoring the token .*\n/gm;
+/** Our additions to Consul's output: the place of a syntax error, and warnings. */
+const ADDED = / \(line \d+, column \d+\)|^Warning: ignoring (?:the token|checks) .*\n/gm;
 
 const folder = new URL("testdata/", import.meta.url);
 const transcripts = readdirSync(folder)

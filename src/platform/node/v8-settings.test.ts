@@ -32,8 +32,8 @@ test("this Node has exactly the flags that are not listed as removed", () => {
 
 test.for([
   { v8: "12.4", flags: "" },
-  { v8: "13.6", flags: "scavenger optimize no-turbofan no-maglev" },
-  { v8: "14.6", flags: "optimize no-turbofan no-maglev" },
+  { v8: "13.6", flags: "scavenger semi invocation minimum no-maglev no-maglev" },
+  { v8: "14.6", flags: "semi invocation minimum no-maglev no-maglev" },
 ])("V8 $v8 gets the flags that it has", { tags: "ci" }, ({ v8, flags }) => {
   const program = `
     Object.defineProperty(process.versions, "v8", { value: "${v8}" });

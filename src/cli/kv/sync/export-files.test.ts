@@ -23,7 +23,7 @@ test.each([
   ["linux", ["app/../evil"], "app/../evil is not a valid path"],
   ["linux", ["app/x//y"], "app/x//y is not a valid path"],
   ["linux", ["app/x/"], "app/x/ is not a valid path"],
-  ["linux", ["app/x\0"], String.raw`app/x\u{0} is not a valid path`],
+  ["linux", ["app/x\0"], String.raw`app/x\u0000 is not a valid path`],
   ["linux", [`app/${"x".repeat(256)}`], "x is not a valid path"],
   ["linux", ["app/x", "app/x/y/z"], "app/x and app/x/y/z map to the same path"],
   ["darwin", ["app/X", "app/x"], "app/X and app/x map to the same path"],

@@ -6,6 +6,7 @@ import { isRedirectedKey, type DirEntry } from "../../../model/index.ts";
 import type { ApiClient } from "../../api/api-client.ts";
 import { Failure, prefixErrors } from "../../base/command.ts";
 import { readPrefix, withoutLeadingSlash } from "../../api/kv-api.ts";
+import { escapeUnsafe } from "../../output/filter-output.ts";
 import { inline } from "../../output/lines.ts";
 
 /** The maximum number of problems that an error lists. */
@@ -76,7 +77,7 @@ export const formatCount = (count: number, noun: string): string =>
  * @param problems sentences without a final period; their control characters are escaped here
  */
 export function refusal(problems: readonly string[]): Failure {
-  const lines = problems.slice(0, PROBLEMS_MAX).map(inline);
+  const lines = problems.slice(0, PROBLEMS_MAX).map((problem) => escapeUnsafe(inline(problem)));
   if (problems.length === 1) return new Failure(`Error! ${lines[0]}. Nothing was written.`);
 
   if (problems.length > PROBLEMS_MAX) lines.push(`and ${problems.length - PROBLEMS_MAX} more`);

@@ -4,7 +4,7 @@ import { simPlatform } from "../../platform/sim/index.ts";
 import { createTestHost } from "../testkit.ts";
 import { filterOutput } from "./filter-output.ts";
 import { formatLines } from "./lines.ts";
-import { painterFor } from "./terminal.ts";
+import { control, painterFor } from "./terminal.ts";
 
 const TERMINAL = { terminalSize: () => ({ columns: 80, rows: 24 }) };
 const TEXT = "x\u001b[31m\u009b\u202e\nforged";
@@ -45,4 +45,10 @@ test("any text is exact in a pipe, one line in a report, and the same value in J
     }),
     { seed: 1, numRuns: 40 },
   );
+});
+
+test.each([{}, TERMINAL])("an empty sequence of Rollcall's own prints nothing", (overrides) => {
+  const { host, output } = filtered(overrides);
+  host.stdout(`${control(host, "")}text\n`);
+  expect(output.stdout).toBe("text\n");
 });

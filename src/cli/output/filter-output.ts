@@ -74,6 +74,8 @@ export function filterOutput(host: CliHost, command = ""): CliHost {
     unfiltered: {
       stdout: host.stdout,
       mark(sequence) {
+        // The filter looks for marks only in a text with control characters.
+        if (sequence === "") return "";
         mark ??= Buffer.from(host.platform.random.bytes(16)).toString("hex");
         return mark + sequence + mark;
       },

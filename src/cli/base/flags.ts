@@ -32,7 +32,7 @@ export class CommandFlags {
   text(name: string): string {
     const value = this.#flags.text(name) ?? "";
     // Agents convert the name of their datacenter to lower case.
-    return name === "datacenter" || name === "dc" ? value.toLowerCase() : value;
+    return name === "datacenter" ? value.toLowerCase() : value;
   }
   bool(name: string): boolean {
     return this.#flags.bool(name) ?? false;

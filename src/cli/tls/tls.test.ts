@@ -123,3 +123,8 @@ test.each([
   const server = new X509Certificate(await textOf(result, "dc1-server-consul-0.pem"));
   expect(server.verify(new X509Certificate(both).publicKey)).toBe(true);
 });
+
+test("the names of the files spell the datacenter as it was typed", async () => {
+  const { stdout } = await create(await createAuthority(), "-client", "-dc=East");
+  expect(stdout).toContain("==> Saved East-client-consul-0.pem");
+});

@@ -520,3 +520,15 @@ test.each([
   await server.pass(90);
   expect(accepted).toEqual([expect.stringMatching(/20 open.*CRITICAL checkout.*and 1\d more/)]);
 });
+
+test("still names the worst problem after a receiver has answered 400", async () => {
+  await using server = await startServer(receiverBlock("ops", 'format = "slack"'));
+  const bodies: string[] = [];
+  server.receiver.respond = (response, { body }) => {
+    response.writeHead(bodies.push(body) === 1 ? 400 : 200).end();
+  };
+  await server.register("checkout", "critical", {}, "n0");
+
+  await server.pass(90);
+  expect(bodies.slice(1)).toEqual([expect.stringContaining("CRITICAL checkout")]);
+});

@@ -158,7 +158,8 @@ export class Receiver implements Disposable {
       progress.lastDelivery = "failed";
       progress.failureCount += 1;
       if (TOO_LONG.has(statusCode)) {
-        progress.namedMax = Math.floor(Math.min(progress.namedMax, due.message.lines.length) / 2);
+        const namedCount = Math.min(progress.namedMax, due.message.lines.length);
+        progress.namedMax = Math.max(1, Math.floor(namedCount / 2));
       }
       progress.retryAtMs = platform.clock.now() + backoffMs(progress.failureCount, RETRY);
       logger.error("Failed to deliver a notification; will retry", { ...fields, error });

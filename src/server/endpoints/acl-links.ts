@@ -62,7 +62,10 @@ export function resolveLinks(
   return listOrNull([...resolved.values()]);
 }
 
-type Identities = Pick<AclRole, "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies">;
+export type Identities = Pick<
+  AclRole,
+  "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies"
+>;
 
 /**
  * Checks identities and templated policies, and merges duplicates.
@@ -82,30 +85,11 @@ export function checkedIdentities(
     templatedPolicy(TemplateName, TemplateVariables.Name);
   }
   return {
-    ServiceIdentities: mergeServiceIdentities(
-      (ServiceIdentities ?? []).map(withLowerCaseDatacenters),
-    ),
-    NodeIdentities: distinct(
-      (NodeIdentities ?? []).map((one) => ({ ...one, Datacenter: one.Datacenter.toLowerCase() })),
-      ({ NodeName }) => NodeName,
-    ),
-    TemplatedPolicies: distinct(
-      (TemplatedPolicies ?? []).map(withLowerCaseDatacenters),
-      ({ TemplateName }) => TemplateName,
-    ),
+    ServiceIdentities: mergeServiceIdentities(ServiceIdentities ?? []),
+    NodeIdentities: distinct(NodeIdentities ?? [], ({ NodeName }) => NodeName),
+    TemplatedPolicies: distinct(TemplatedPolicies ?? [], ({ TemplateName }) => TemplateName),
   };
 }
-
-/**
- * Converts the names of datacenters to lower case, as agents do with their own. This happens at the
- * write, so that a stored record grants the same on every version of a server.
- */
-export const withLowerCaseDatacenters = <T extends Pick<AclServiceIdentity, "Datacenters">>(
-  record: T,
-): T =>
-  record.Datacenters
-    ? { ...record, Datacenters: record.Datacenters.map((name) => name.toLowerCase()) }
-    : record;
 
 const NAME_RULE = "Only lowercase alphanumeric characters, '-' and '_' are allowed";
 

@@ -9,8 +9,9 @@ import {
 } from "../../model/index.ts";
 import { findIgnoredDenials } from "../../status/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
+import { withLowerCaseDatacenters } from "./acl-datacenters.ts";
 import { findUpdated, newId, missingRecord, requireLookupId, type RecordLookup } from "./acl-id.ts";
-import { findAll, policyLookup, withLowerCaseDatacenters } from "./acl-links.ts";
+import { findAll, policyLookup } from "./acl-links.ts";
 import { cacheKeyOf, queryHandler } from "./blocking-query.ts";
 import { valueOf, type Handlers } from "./handler.ts";
 
@@ -46,7 +47,7 @@ export const aclPolicyHandlers: Omit<Handlers<"ACL.Policy">, "ACL.PolicyResolve"
     requireUncutRules(given.Rules, known?.Rules);
     if (given.Rules !== known?.Rules) requireNoIgnoredDenial(given.Rules);
     const ID = known?.ID ?? newId(context, (id) => acl.policy(id) !== undefined);
-    const policy = { ...withLowerCaseDatacenters(given), ID, Syntax: 0 };
+    const policy = { ...withLowerCaseDatacenters(given, known), ID, Syntax: 0 };
     valueOf(await context.apply(aclCommand.setPolicy({ ...policy, Hash: policyHash(policy) })));
     return context.store.view().acl.policy(ID) ?? policy;
   },

@@ -1,6 +1,7 @@
 /** ACL.Role*: roles, which are sets of policies and identities that tokens share. */
 import { roleHash } from "../../model/index.ts";
 import { aclCommand, indexRow, type IndexView } from "../state/index.ts";
+import { withLowerCaseIdentities } from "./acl-datacenters.ts";
 import { findUpdated, newId, missingRecord, requireLookupId } from "./acl-id.ts";
 import {
   checkedIdentities,
@@ -45,7 +46,7 @@ export const aclRoleHandlers: Omit<Handlers<"ACL.Role">, "ACL.RoleResolve"> = {
     const known = findUpdated(given, "Role", roleLookup(acl));
     const role = {
       ...given,
-      ...checkedIdentities(context, given, "role"),
+      ...checkedIdentities(context, withLowerCaseIdentities(given, known), "role"),
       ID: known?.ID ?? newId(context, (id) => acl.role(id) !== undefined),
       Policies: resolveLinks(given.Policies, "policy", policyLookup(acl)),
     };

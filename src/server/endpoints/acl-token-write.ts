@@ -19,6 +19,7 @@ import {
 } from "../../model/index.ts";
 import type { AclView } from "../state/index.ts";
 import { newId } from "./acl-id.ts";
+import { withLowerCaseIdentities } from "./acl-datacenters.ts";
 import { checkedIdentities, policyLookup, resolveLinks, roleLookup } from "./acl-links.ts";
 import type { EndpointContext } from "./handler.ts";
 
@@ -28,12 +29,14 @@ const LIFETIME_MIN_MS = MINUTE / MILLISECOND;
  * Returns the token to write for a request.
  *
  * @param isNew whether the accessor must be unused; an empty accessor always means a new token
+ * @param cloned the token of which the request is a copy
  * @throws {RollcallError} `request/refused`
  */
 export function tokenToWrite(
   context: EndpointContext,
   request: AclToken,
   isNew: boolean,
+  cloned?: AclToken,
 ): AclToken {
   const given =
     expirationMsOf(request) === Infinity ? { ...request, ExpirationTime: null } : request;
@@ -45,7 +48,8 @@ export function tokenToWrite(
     Policies: resolveLinks(given.Policies, "policy", policyLookup(acl)),
     Roles: resolveLinks(given.Roles, "role", roleLookup(acl)),
   };
-  const identities = checkedIdentities(context, given, given.Local ? "local token" : "token");
+  const lowered = withLowerCaseIdentities(given, cloned ?? acl.token(token.AccessorID));
+  const identities = checkedIdentities(context, lowered, given.Local ? "local token" : "token");
   const complete = { ...token, ...links, ...identities, Type: "" };
   return { ...complete, Hash: tokenHash(complete) };
 }

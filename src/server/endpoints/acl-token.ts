@@ -166,7 +166,7 @@ export const aclTokenHandlers: Handlers<"ACL.Token"> = {
       ExpirationTime: source.ExpirationTime,
       Description: Description === "" ? source.Description : Description,
     };
-    return writeToken(context, tokenToWrite(context, clone, true));
+    return writeToken(context, tokenToWrite(context, clone, true, source));
   },
   "ACL.TokenDelete": async (context, { TokenID, Token = "" }) => {
     if (validateUuid(TokenID) !== undefined) {

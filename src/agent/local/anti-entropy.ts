@@ -31,7 +31,8 @@ import {
   type Removals,
 } from "./catalog-differences.ts";
 import { findDeniedServices } from "./denied-services.ts";
-import { displacedCheckId, type CheckEntry } from "./local-state.ts";
+import { isDisplaced } from "./displaced-checks.ts";
+import type { CheckEntry } from "./local-state.ts";
 import {
   isForbidden,
   isLasting,
@@ -331,9 +332,7 @@ export class AntiEntropy implements Disposable {
       this.#syncAll(removedChecks, (id) => this.#deregister(info, "check", id), ids);
     await deregisterChecks(markSuccessors(state, checksToRemove));
     // A service must have its check under the new ID before another service takes the old one.
-    const displaced = [...unsyncedChecks].filter((id) =>
-      id.endsWith(displacedCheckId("", state.checks.get(id)?.check.ServiceID ?? "")),
-    );
+    const displaced = [...unsyncedChecks].filter((id) => isDisplaced(state.checks.get(id)?.check));
     if (displaced.length > 0) {
       await this.#syncAll(unsyncedChecks, (id) => this.#registerCheck(info, id), displaced);
     }

@@ -11,8 +11,9 @@ import {
   type HealthCheck,
   type ServiceDefinition,
 } from "../../model/index.ts";
+import { displacedCheckId } from "./displaced-checks.ts";
 import type { LocalServices } from "./local-services.ts";
-import { displacedCheckId, type LocalState } from "./local-state.ts";
+import type { LocalState } from "./local-state.ts";
 import type { StoredRecord, RegistrationStore } from "./registration-store.ts";
 import { replaceLostChecks } from "./replace-lost-checks.ts";
 
@@ -43,7 +44,7 @@ export async function registerConfigured(
   const checkKeys = new Set(
     checks.flatMap(({ CheckID, Name, ServiceID }) => [
       keyOf(CheckID || Name, ServiceID),
-      keyOf(displacedCheckId(CheckID || Name, ServiceID), ServiceID),
+      keyOf(displacedCheckId(state, CheckID || Name, ServiceID), ServiceID),
     ]),
   );
   for (const [id, { origin }] of state.services) {

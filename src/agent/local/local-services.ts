@@ -26,8 +26,9 @@ import {
 } from "../../model/index.ts";
 import { runInBatches } from "../../platform/index.ts";
 import type { CheckRunners } from "./check-runners.ts";
+import { displacedCheckId, displacedNotes, isDisplaced } from "./displaced-checks.ts";
 import { requireDistinctCheckIds, requireDistinctServiceIds } from "./id-spellings.ts";
-import { displacedCheckId, type Origin, type ServiceEntry } from "./local-state.ts";
+import type { Origin, ServiceEntry } from "./local-state.ts";
 import {
   prepareService,
   withDefaultTaggedAddresses,
@@ -167,10 +168,17 @@ export class LocalServices {
     for (const warning of warnings) logger.warn(warning, { service: service.Service });
     state.putService(service, { token, origin, isSidecar });
     this.#options.memory?.put(service);
+    // A check with a new ID succeeds the displaced ones, whose TTL would otherwise fail forever.
+    const hasNewCheck = checks.some(
+      ({ CheckID }) =>
+        state.checks.get(CheckID)?.check.ServiceID !== service.ID &&
+        !state.checks.has(displacedCheckId(state, CheckID, service.ID)),
+    );
     const changed = new Set(checks.flatMap((check) => this.#claimCheck(check, origin)));
-    if (replaceExistingChecks) {
-      for (const { check } of state.checksOfService(service.ID)) {
+    if (replaceExistingChecks || hasNewCheck) {
+      for (const { check, origin: ofCheck } of state.checksOfService(service.ID)) {
         if (changed.has(check.CheckID) || check.Type === "maintenance") continue;
+        if (!replaceExistingChecks && !(isDisplaced(check) && ofCheck === origin)) continue;
         this.#removeCheck(check.CheckID);
         changed.add(check.CheckID);
       }
@@ -358,9 +366,8 @@ export class LocalServices {
     const owner = taken?.check.ServiceID ?? "";
     // A check of the node applies to all its services, so no service loses such a check.
     if (taken?.definition !== undefined && owner !== "" && ![owner, ""].includes(ServiceID)) {
-      const id = displacedCheckId(CheckID, owner);
-      const note = `Service "${ServiceID}" has taken this check's ID, "${CheckID}". Give each service its own check ID.`;
-      const kept = { ...taken.definition, CheckID: id, Notes: note };
+      const id = displacedCheckId(state, CheckID, owner);
+      const kept = { ...taken.definition, CheckID: id, Notes: displacedNotes(CheckID, ServiceID) };
       this.#removeCheck(CheckID);
       changed.push(...this.#claimCheck(kept, taken.origin, { resumed: taken.check }));
       logger.warn("Two services use the same check ID; give each its own", {
@@ -371,8 +378,7 @@ export class LocalServices {
       });
     }
 
-    const displaced = state.checks.get(displacedCheckId(CheckID, ServiceID))?.check;
-    const resumed = displaced?.ServiceID === ServiceID ? displaced : undefined;
+    const resumed = state.checks.get(displacedCheckId(state, CheckID, ServiceID))?.check;
     if (resumed !== undefined) {
       this.#removeCheck(resumed.CheckID);
       changed.push(resumed.CheckID);

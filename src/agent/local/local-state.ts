@@ -322,6 +322,11 @@ export class LocalState {
       .flatMap((known) => this.checks.get(known) ?? []);
   }
 
+  /** Returns whether a check has this ID, in any case. */
+  isCheckIdUsed(id: string): boolean {
+    return this.#checksByFoldedId.get(foldCase(id)).length > 0;
+  }
+
   /** Copies the service's name and tags to its checks, as the catalog does. */
   #updateServiceFields({ ID, Service, Tags: ServiceTags }: NodeService): void {
     for (const entry of this.checksOfService(ID)) {
@@ -465,7 +470,3 @@ export async function waitForServiceChange(
   });
   await pause(clock, waitMs, AbortSignal.any([signal, changed.signal]));
 }
-
-/** Returns the ID under which a service keeps a check whose ID another service has taken. */
-export const displacedCheckId = (checkId: string, serviceId: string): string =>
-  `${checkId}@${serviceId}`;

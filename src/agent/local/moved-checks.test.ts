@@ -143,3 +143,36 @@ test("the catalog never has a failed service without its check", async () => {
   const kept = await agent.createIndexOf("health/checks/one");
   expect(kept).toBeLessThan(await agent.createIndexOf("catalog/service/two"));
 });
+
+test("a service that gets its own check ID loses the kept check, after a restart too", async () => {
+  await using agent = await start();
+  await agent.register("one", TTL);
+  await agent.register("two", ALIVE);
+  await agent.restart();
+  await agent.register("one");
+  expect(await agent.checks(30)).toEqual(["one health@one critical", "two health passing"]);
+
+  await agent.register("one", { ...TTL, CheckID: "own" });
+  expect(await agent.checks()).toEqual(["one own passing", "two health passing"]);
+  await agent.restart();
+  expect(await agent.checks()).toEqual(["one own passing", "two health passing"]);
+});
+
+test.each(["health@one", "Health@One"])("a kept check leaves the check %s alone", async (id) => {
+  await using agent = await start();
+  await agent.register("other", { ...DEAD, CheckID: id });
+  await agent.register("one", ALIVE);
+  await agent.register("two", ALIVE);
+  const other = `other ${id} critical`;
+  expect(await agent.checks()).toEqual(["one health@one@one passing", other, "two health passing"]);
+
+  await agent.register("one", ALIVE);
+  expect(await agent.checks()).toEqual(["one health passing", other, "two health@two passing"]);
+});
+
+test("a check whose own ID ends with its service is not mistaken for a kept one", async () => {
+  await using agent = await start();
+  await agent.register("one", { ...DEAD, CheckID: "health@one" });
+  await agent.register("one", ALIVE);
+  expect(await agent.checks()).toEqual(["one health passing", "one health@one critical"]);
+});

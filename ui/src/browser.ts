@@ -2,6 +2,7 @@
  * The browser's clock, timers, storage and visibility. Only this file uses these globals, so that
  * tests can load all others.
  */
+import type { Runtime } from "@rollcall/client";
 import { signal } from "@preact/signals";
 
 export const wallMs = (): number => Date.now();
@@ -26,6 +27,16 @@ export function after(delayMs: number, fire: () => void): () => void {
   const timer = setTimeout(fire, delayMs);
   return () => clearTimeout(timer);
 }
+
+/** The network and the timers for a client of the API. */
+export const runtime: Runtime = {
+  fetch: (url, init) => fetch(url, init),
+  nowMs: () => performance.now(),
+  random,
+  after: (delayMs, fire) => ({ cancel: after(delayMs, fire), unref: () => {} }),
+  env: () => undefined,
+  onExit: () => () => {},
+};
 
 /** Resolves after `delayMs`, or earlier when the signal aborts. */
 export function pause(delayMs: number, until: AbortSignal): Promise<void> {

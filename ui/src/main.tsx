@@ -1,7 +1,7 @@
 /** The entry point: starts what runs as long as the tab, and shows the page of the address bar. */
 // First, so that the styles of features override the shared ones.
 import "./styles/index.css";
-import { render } from "preact";
+import { Fragment, render } from "preact";
 import { useEffect } from "preact/hooks";
 import { effect } from "@preact/signals";
 import { observeVisibility } from "./browser.ts";
@@ -10,13 +10,15 @@ import { observeCutCells } from "./components/column-widths.ts";
 import { observeConnection } from "./api/connection.ts";
 import { keepDrafts } from "./editor/drafts.ts";
 import { observeLocation, page } from "./navigation/location.ts";
+import { observeLoginEnd } from "./login/end-login.ts";
+import { guardDrafts } from "./api/draft.ts";
 import { completeProviderLogin } from "./login/login.ts";
 import { Frame } from "./app/frame.tsx";
 import { OpenUndo } from "./changes/undo-button.tsx";
 import { applyPreferences } from "./preferences.ts";
 import { observeChanges } from "./changes/recent-changes.ts";
 import { observeKeys } from "./app/shortcuts.ts";
-import { shareToken } from "./api/token.ts";
+import { hasLoginEnded, shareToken } from "./api/token.ts";
 import { say } from "./components/messages.tsx";
 import { contentOf } from "./app/pages.tsx";
 import { titleOf } from "./navigation/trail.ts";
@@ -27,15 +29,20 @@ function App() {
     // Screen readers and the title of the tab follow the page.
     document.title = titleOf(current);
   }, [current]);
+  if (hasLoginEnded.value) return null;
   return (
     <Frame>
-      {contentOf(current)}
-      <OpenUndo />
+      {/* No page or dialog outlasts its datacenter. */}
+      <Fragment key={current.dc}>
+        {contentOf(current)}
+        <OpenUndo />
+      </Fragment>
     </Frame>
   );
 }
 
-// First, so that no other code sees the address with the authorization code.
+observeLoginEnd();
+// Early, so that no other code sees the address with the authorization code.
 void completeProviderLogin();
 shareToken();
 applyPreferences();
@@ -51,6 +58,7 @@ void import("./cluster/watch-status.ts").then(
 );
 observeChanges();
 keepDrafts();
+guardDrafts();
 effect(() => {
   if (page.value.dc !== "") void loadDatacenters();
 });

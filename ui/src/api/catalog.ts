@@ -9,6 +9,7 @@ import { page } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 import { ownFacts } from "./cluster-status.ts";
 import { client, datacenter } from "./connection.ts";
+import { describeError } from "./errors.ts";
 import { LiveQuery, polled, type ReadOptions } from "./live-query.ts";
 import {
   currentOverview,
@@ -82,7 +83,7 @@ export const faults = computed(() => {
 export const faultsNote = computed(() => {
   const { error } = faultsQuery.state.value;
   const subject = "This page cannot show whether agents are failing to update the catalog";
-  if (error !== undefined) return `${subject}: ${error.message}`;
+  if (error !== undefined) return `${subject}: ${describeError(error)}`;
   const dc = datacenter.value;
   return dc === agentSettings.datacenter
     ? ""

@@ -6,8 +6,9 @@ import { ApiError, Client, NoAnswerError, type Consistency } from "@rollcall/cli
 import { batch, computed, signal } from "@preact/signals";
 import { reasonOf } from "./errors.ts";
 import { agentSettings } from "../agent-settings.ts";
-import { isTabActive, pause, wallMs } from "../browser.ts";
+import { isTabActive, pause, runtime, wallMs } from "../browser.ts";
 import { page } from "../navigation/location.ts";
+import { isWrite } from "./is-write.ts";
 import { rejectToken, token } from "./token.ts";
 
 const HEARTBEAT_MS = 5000;
@@ -15,17 +16,32 @@ const HEARTBEAT_LIMIT_MS = 4000;
 
 export const datacenter = computed(() => page.value.dc);
 
+/**
+ * Returns a client of a datacenter, with the current token.
+ *
+ * @param sendWrite sends each request that can change something
+ */
+export const createClient = (
+  dc: string,
+  sendWrite: (send: () => Promise<Response>) => Promise<Response>,
+): Client =>
+  new Client({
+    address: location.origin + agentSettings.apiPath,
+    datacenter: dc,
+    token: token.value,
+    attempts: 1,
+    isVisit: true,
+    runtime: {
+      ...runtime,
+      fetch(url, init) {
+        const send = () => runtime.fetch(url, init);
+        return isWrite(init.method ?? "GET", url, init.body) ? sendWrite(send) : send();
+      },
+    },
+  });
+
 /** Changes with the datacenter and the token, so that all queries start again. */
-export const client = computed(
-  () =>
-    new Client({
-      address: location.origin + agentSettings.apiPath,
-      datacenter: datacenter.value,
-      token: token.value,
-      attempts: 1,
-      isVisit: true,
-    }),
-);
+export const client = computed(() => createClient(datacenter.value, (send) => send()));
 
 export type ConnectionState = "connected" | "no-leader" | "no-agent";
 export const connection = signal<ConnectionState>("connected");

@@ -1,6 +1,9 @@
 /**
  * The ACL token of this tab. It is sent only in the header of API requests. A new tab receives it
  * from an open one, and logging out reaches all tabs.
+ *
+ * The document owns everything that belongs to a login. It never uses a second token: when its
+ * token ends, `login/end-login.ts` replaces the whole document.
  */
 import { signal } from "@preact/signals";
 import { readStorage, wallMs, writeStorage } from "../browser.ts";
@@ -25,7 +28,10 @@ type Message =
 let current = tabCredential() ?? keptCredential() ?? NO_CREDENTIAL;
 export const currentCredential = (): Credential => current;
 
+/** The token of this document. It changes only from "" to a secret. */
 export const token = signal(current.secret);
+/** Whether the token of this document is no longer the token of the tab. */
+export const hasLoginEnded = signal(false);
 /** The agent rejected the last token, and it was deleted. */
 export const wasRejected = signal(false);
 
@@ -53,9 +59,9 @@ export function discardToken(): void {
 
 /** Deletes a token that the agent does not know any more. */
 export function rejectToken(rejected: string): void {
-  if (token.peek() !== rejected || rejected === "") return;
-  discardToken();
+  if (current.secret !== rejected || rejected === "") return;
   wasRejected.value = true;
+  discardToken();
 }
 
 export function shareToken(): void {
@@ -75,7 +81,8 @@ function setCredential(credential: Credential): void {
   writeStorage("session", KEY, secret);
   writeStorage("session", ISSUED_KEY, issued ? JSON.stringify(issued) : "");
   if (secret !== "") wasRejected.value = false;
-  token.value = secret;
+  if (token.peek() === "") token.value = secret;
+  else if (token.peek() !== secret) hasLoginEnded.value = true;
 }
 
 function discardOwnCopy(): void {

@@ -6,14 +6,15 @@ import { useLoaded } from "../api/live-query.ts";
 import { token, isLoginOpen } from "../api/token.ts";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
-import { ownChanges, undo } from "../components/messages.tsx";
+import { ownChanges } from "../api/messages.ts";
+import { textOf, UndoMessageButton } from "../components/messages.tsx";
 import { timeOfDay } from "../components/time.ts";
-import { logOut } from "../login/login.ts";
+import { logOut } from "../login/end-login.ts";
 import { isKeyListOpen } from "./shortcuts.ts";
 
 async function readTokenName(): Promise<string> {
   if (token.peek() === "") return "";
-  const { Description, AuthMethod } = await client.peek().acl.token.self();
+  const { Description, AuthMethod } = await client.peek().acl.token.self({ consistency: "stale" });
   return AuthMethod || Description;
 }
 
@@ -63,13 +64,9 @@ function OwnChanges() {
       {ownChanges.value.map((change) => (
         <div key={change.id} class="inline">
           <span class="grow">
-            {timeOfDay(change.atMs)} {change.text}
+            {timeOfDay(change.atMs)} {textOf(change)}
           </span>
-          {change.undo !== undefined && (
-            <button type="button" class="small" onClick={() => void undo(change)}>
-              Undo
-            </button>
-          )}
+          <UndoMessageButton message={change} class="small" />
         </div>
       ))}
     </div>

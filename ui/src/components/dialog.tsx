@@ -51,8 +51,9 @@ export function Dialog({ title, onClose, children, class: name = "" }: DialogPro
       aria-label={title}
       onClose={onClose}
       onClick={(event) => {
-        // Only the area around the dialog has the dialog itself as its target.
-        if (event.target === dialog.current) dialog.current?.close();
+        // Only the area around the dialog has the dialog itself as its target. The second click
+        // of a double click was meant for the button that has opened the dialog.
+        if (event.target === dialog.current && event.detail < 2) dialog.current?.close();
       }}
     >
       <div class="dialog-content">{children}</div>

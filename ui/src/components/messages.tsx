@@ -1,35 +1,32 @@
-/** Messages about writes, with Undo. The last ones stay in the menu until the tab closes. */
+/** The messages in the corner of the window, with Undo. */
 import { X } from "lucide-static";
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { after, copyText, wallMs } from "../browser.ts";
+import { isRunning, undoMessage, undoSourceOf } from "../api/action.ts";
+import { datacenter } from "../api/connection.ts";
+import { addMessage, dismiss, keyOf, messages, type Message } from "../api/messages.ts";
+import { done } from "../api/result.ts";
+import { after, copyText } from "../browser.ts";
 import { StatusIcon } from "./status-icon.tsx";
 import { Icon } from "./icon.tsx";
+import "./messages.css";
 
 const SHOWN_MS = 15_000;
-const CHANGES_MAX = 20;
+const ICONS = {
+  done: "passing",
+  "partly-done": "warning",
+  unknown: "warning",
+  refused: "critical",
+} as const;
 
-export interface Message {
-  readonly id: number;
-  readonly text: string;
-  readonly atMs: number;
-  readonly isError: boolean;
-  /** Resolves when the write is undone. */
-  readonly undo: (() => Promise<unknown>) | undefined;
-}
-
-const shown = signal<readonly Message[]>([]);
-/** The user's writes in this tab, latest first. */
-export const ownChanges = signal<readonly Message[]>([]);
-let lastId = 0;
-
-export function say(text: string, { isError = false } = {}): void {
-  add({ text, isError, undo: undefined });
+/** Shows a message that is not about a write. */
+export function say(text: string, { isError = false }: { readonly isError?: boolean } = {}): void {
+  addMessage({ outcome: isError ? "refused" : "done", text });
 }
 
 export function sayChanged(text: string, undo?: () => Promise<unknown>): void {
-  const message = add({ text, isError: false, undo });
-  ownChanges.value = [message, ...ownChanges.value].slice(0, CHANGES_MAX);
+  const source = { name: "", dc: datacenter.peek(), target: "" };
+  addMessage(done(text, undo && (() => undo().then(() => done("")))), source);
 }
 
 export async function copy(text: string, what: string): Promise<void> {
@@ -39,65 +36,84 @@ export async function copy(text: string, what: string): Promise<void> {
   });
 }
 
-function add(content: Pick<Message, "text" | "isError" | "undo">): Message {
-  lastId += 1;
-  const message = { ...content, id: lastId, atMs: wallMs() };
-  shown.value = [...shown.value.slice(-2), message];
-  return message;
+/** The keys of the actions whose forms show their problems, once for each form. */
+const inForms = signal<readonly string[]>([]);
+
+/** Leaves the problems of an action to its form, until the returned function is called. */
+export function showInForm(key: string): () => void {
+  inForms.value = [...inForms.peek(), key];
+  return () => void (inForms.value = inForms.peek().toSpliced(inForms.peek().indexOf(key), 1));
 }
 
-const dismiss = (message: Message): void => {
-  shown.value = shown.value.filter(({ id }) => id !== message.id);
-};
+/** Returns the text of a message, with its datacenter if another one is open. */
+export const textOf = ({ text, source }: Message): string =>
+  source === undefined || source.dc === datacenter.value ? text : `${source.dc}: ${text}`;
 
-export async function undo(message: Message): Promise<void> {
-  dismiss(message);
-  ownChanges.value = ownChanges.value.filter(({ id }) => id !== message.id);
-  try {
-    await message.undo?.();
-    say(`Undone: ${message.text}`);
-  } catch (error) {
-    say(`Couldn't undo: ${(error as Error).message}`, { isError: true });
-  }
-}
+export const attributesOf = ({ source, outcome }: Message) => ({
+  "data-action": source?.name,
+  "data-outcome": outcome,
+});
 
 export function Messages() {
+  const isInForm = ({ outcome, source }: Message): boolean =>
+    outcome !== "done" && source !== undefined && inForms.value.includes(keyOf(source));
   return (
     <div class="messages" role="status">
-      {shown.value.map((message) => (
-        <MessageBox key={message.id} message={message} />
-      ))}
+      {messages.value
+        .filter((message) => !isInForm(message))
+        .map((message) => (
+          <MessageBox key={message.id} message={message} />
+        ))}
     </div>
   );
 }
 
 function MessageBox({ message }: { readonly message: Message }) {
+  const { id, outcome } = message;
   useEffect(() => {
+    // The user has to act on these results.
+    if (outcome === "unknown" || outcome === "partly-done") return undefined;
     let cancel = after(SHOWN_MS, function end() {
       // A message with the focus or under the pointer stays.
-      const isUsed = document.querySelector(`#message-${message.id}:is(:hover, :focus-within)`);
+      const isUsed = document.querySelector(`#message-${id}:is(:hover, :focus-within)`);
       if (isUsed === null) dismiss(message);
       else cancel = after(SHOWN_MS / 5, end);
     });
     return () => cancel();
   }, []);
   return (
-    <div id={`message-${message.id}`} class={message.isError ? "message error" : "message"}>
-      <StatusIcon status={message.isError ? "critical" : "passing"} label="" />
-      <span>{message.text}</span>
-      {message.undo !== undefined && (
-        <button type="button" onClick={() => void undo(message)}>
-          Undo
-        </button>
-      )}
+    <div
+      id={`message-${id}`}
+      class={outcome === "done" ? "message" : "message error"}
+      {...attributesOf(message)}
+    >
+      <StatusIcon status={ICONS[outcome]} label="" />
+      <span>{textOf(message)}</span>
+      <UndoMessageButton message={message} />
       <button
         type="button"
         class="plain square"
         aria-label="Dismiss"
-        onClick={() => dismiss(message)}
+        onClick={({ detail }) => detail < 2 && dismiss(message)}
       >
         <Icon of={X} />
       </button>
     </div>
+  );
+}
+
+export function UndoMessageButton(props: Readonly<{ message: Message; class?: string }>) {
+  const { message } = props;
+  if (message.undo === undefined) return null;
+  return (
+    <button
+      type="button"
+      class={props.class}
+      disabled={isRunning(undoSourceOf(message))}
+      // After the first click of a double click, another message can be under the pointer.
+      onClick={({ detail }) => detail < 2 && void undoMessage(message)}
+    >
+      Undo
+    </button>
   );
 }

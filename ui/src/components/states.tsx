@@ -6,7 +6,7 @@ import { CircleAlert, Lock } from "lucide-static";
 import { NoAnswerError } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { isForbidden, reasonOf } from "../api/errors.ts";
+import { describeError, isForbidden, reasonOf } from "../api/errors.ts";
 import { after } from "../browser.ts";
 import { checkConnection, connection, datacenter } from "../api/connection.ts";
 import { agentSettings } from "../agent-settings.ts";
@@ -81,7 +81,7 @@ export function Failure({ title, error, needs }: FailureProps) {
     );
   }
   return (
-    <Notice title={title} text={`The agent returned an error: ${error.message}`}>
+    <Notice title={title} text={`Failed to load: ${describeError(error)}.`}>
       <button type="button" onClick={() => location.reload()}>
         Reload
       </button>
@@ -164,7 +164,7 @@ export function StaleNote({ error }: { readonly error: Error | undefined }) {
   if (error === undefined || connection.value !== "connected") return null;
   return (
     <p class="finding" role="alert">
-      This page shows the last known state: {error.message}
+      This page shows the last known state: {describeError(error)}
     </p>
   );
 }
@@ -215,7 +215,7 @@ export function CardFailure({ error, needs }: Omit<FailureProps, "title">) {
       </button>
     </Empty>
   ) : (
-    <Empty icon={CircleAlert} title="Failed to load" text={error.message} />
+    <Empty icon={CircleAlert} title="Failed to load" text={describeError(error)} />
   );
 }
 

@@ -3,6 +3,7 @@
  * closes the tab.
  */
 import { signal } from "@preact/signals";
+import { hasLoginEnded } from "../api/token.ts";
 
 /** A stored version of a key or a config entry. */
 export interface Version {
@@ -32,6 +33,6 @@ export function keepDrafts(): void {
     const isChanged = [...drafts.value.values()].some(
       ({ text, base }) => text !== (base?.text() ?? ""),
     );
-    if (isChanged) event.preventDefault();
+    if (isChanged && !hasLoginEnded.value) event.preventDefault();
   });
 }

@@ -1,5 +1,5 @@
 /**
- * Logging in, with a pasted token or at an OpenID Connect provider, and logging out.
+ * Logging in, with a pasted token or at an OpenID Connect provider.
  *
  *     this tab → /v1/acl/oidc/auth-url → provider → <content path>oidc/callback?code=…&state=…
  *              → /v1/acl/oidc/callback → token
@@ -8,21 +8,30 @@
  * could log the user in as somebody else (RFC 6749 §10.12). The servers check that too: they need
  * the client nonce, which no URL contains.
  */
-import { type ACLOIDCMethod } from "@rollcall/client";
+import type { ACLOIDCMethod, Consistency, ErrorReason } from "@rollcall/client";
 import { signal } from "@preact/signals";
-import { isAclNotFound, reasonOf } from "../api/errors.ts";
+import { describeError, isAclNotFound, reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { randomSecret, readStorage, writeStorage } from "../browser.ts";
-import { client } from "../api/connection.ts";
+import { client, consistency } from "../api/connection.ts";
 import { replace, urlOf } from "../navigation/location.ts";
-import { say } from "../components/messages.tsx";
-import { currentCredential, discardToken, storeToken, type Credential } from "../api/token.ts";
+import { currentCredential, type Credential } from "../api/token.ts";
+import { switchToken } from "./end-login.ts";
+
+export { logOut } from "./end-login.ts";
 
 const PENDING_KEY = "rollcall-login";
 /** The path is that of Consul Enterprise's UI, so its auth methods need no change. */
 const REDIRECT_URI = urlOf("oidc/callback");
 /** Each datacenter has its own auth methods. The UI uses those of its agent, on every page. */
 const LOGIN_OPTIONS = { dc: agentSettings.datacenter, token: "" };
+
+const OUTAGES = new Set<ErrorReason | undefined>([
+  "no-leader",
+  "no-servers",
+  "server-unreachable",
+  "token-unresolved",
+]);
 
 /** The record of a login that a tab keeps while the browser is at the provider. */
 interface PendingLogin {
@@ -45,13 +54,38 @@ export const loginError = signal("");
  * @throws {Error} with a text for the user
  */
 export async function logInWithSecret(secret: string, isKept: boolean): Promise<void> {
+  // A browser cannot send other characters in a header.
+  if (!/^[ -~]+$/.test(secret)) {
+    throw new Error("A secret ID has only ASCII characters. Check what you pasted.");
+  }
   try {
-    await client.peek().acl.token.self({ token: secret });
+    await requireToken(secret);
   } catch (error) {
-    throw isAclNotFound(error) ? new Error("No token matches this secret ID.") : error;
+    const text = isAclNotFound(error)
+      ? "No token matches this secret ID."
+      : `Couldn't check the token: ${describeError(error)}.`;
+    throw new Error(text, { cause: error });
   }
   const current = currentCredential();
   switchToken(secret === current.secret ? current : { secret }, isKept);
+}
+
+/**
+ * Throws if the token does not exist. Without a leader, any server may confirm it. If none can, the
+ * token is accepted, because the operator needs the Cluster page, which the agent can serve with a
+ * cached or a recovery token.
+ */
+async function requireToken(secret: string): Promise<void> {
+  const read = (mode: Consistency) =>
+    client.peek().acl.token.self({ token: secret, consistency: mode });
+  try {
+    await read(consistency.peek());
+  } catch (error) {
+    if (!OUTAGES.has(reasonOf(error))) throw error;
+    await read("stale").catch((again: unknown) => {
+      if (!OUTAGES.has(reasonOf(again))) throw again;
+    });
+  }
 }
 
 /** Returns the auth methods whose provider may send the browser back to this UI. */
@@ -119,11 +153,9 @@ export async function completeProviderLogin(): Promise<void> {
 }
 
 function describeFailure(error: Error, method: string): string {
-  // Each agent that forwards the login to the leader puts this prefix before the leader's error.
-  const text = error.message.replace(/^(rpc error making call: )+/, "");
   return reasonOf(error) === "permission-denied"
     ? `You're authenticated, but you have no permissions here. Ask an administrator to add a binding rule to the ${method} auth method.`
-    : `Login failed: ${text}`;
+    : `Login failed: ${describeError(error)}`;
 }
 
 /** Returns the login with this state, and deletes it. A forged state cancels no other login. */
@@ -141,33 +173,4 @@ async function redeemCode(pending: PendingLogin, Code: string): Promise<Credenti
     .peek()
     .acl.completeBrowserLogin({ AuthMethod, State, Code, ClientNonce }, LOGIN_OPTIONS);
   return { secret: SecretID, issued: { accessorId: AccessorID, datacenter: LOGIN_OPTIONS.dc } };
-}
-
-/** Logs out in all tabs, and deletes the token from the cluster if the UI has created it. */
-export function logOut(): void {
-  const former = currentCredential();
-  discardToken();
-  void deleteIfIssued(former);
-}
-
-function switchToken(credential: Credential, isKept: boolean): void {
-  const former = currentCredential();
-  storeToken(credential, { isKept });
-  if (former.secret !== credential.secret) void deleteIfIssued(former);
-}
-
-/** Leaves a pasted token alone, because programs and other people may use it too. */
-async function deleteIfIssued({ secret, issued }: Credential): Promise<void> {
-  if (issued === undefined) return;
-  try {
-    await client.peek().call("POST /v1/acl/logout", { dc: issued.datacenter, token: secret });
-    say("The token from your previous login was deleted");
-  } catch (error) {
-    if (isAclNotFound(error)) return;
-    const { message } = error as Error;
-    say(
-      `Token ${issued.accessorId} was removed from this browser, but it stays valid until it expires or an administrator deletes it: ${message}`,
-      { isError: true },
-    );
-  }
 }

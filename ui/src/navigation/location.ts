@@ -41,6 +41,19 @@ export function replace(href: string): void {
   current.value = new URL(location.href);
 }
 
+/** The note that `reloadWith` has left for this document. */
+export function takeReloadNote(): unknown {
+  const note: unknown = history.state;
+  history.replaceState(undefined, "");
+  return note;
+}
+
+/** Loads the page again in a new document, without the query string. */
+export function reloadWith(note: unknown): void {
+  history.replaceState(note, "", location.pathname);
+  location.reload();
+}
+
 /** A value in the query string: a filter, a sort order. `initial` is not written to the URL. */
 export const queryValue = (name: string, initial = ""): string => query.value.get(name) ?? initial;
 

@@ -22,7 +22,7 @@ export interface RowContext {
   readonly click: (name: string) => Promise<void>;
 }
 
-interface Row {
+export interface Row {
   /** The datacenter in which the row starts. Default: dc1, the primary one. */
   readonly dc?: "dc1" | "dc2";
   readonly cleanUp?: (c: RowContext) => Promise<unknown>;
@@ -48,4 +48,10 @@ export interface PrivacyRow extends Row {
   readonly open: (c: RowContext) => Promise<unknown>;
   /** Set if it can show neither. */
   readonly hasNoMarker?: boolean;
+}
+
+/** The exports of a file in `rows/`. */
+export interface RowFile {
+  readonly actions?: readonly ActionRow[];
+  readonly privacy?: readonly PrivacyRow[];
 }

@@ -1,0 +1,97 @@
+/** The two datacenters and the browser that all rows of a test file share. */
+import { Client } from "@rollcall/client";
+import type { Browser } from "playwright-core";
+import { eventually, startCluster, type Cluster } from "../harness/index.ts";
+import { openBrowser, openPage } from "./browser.ts";
+import type { Row, RowContext } from "./row-types.ts";
+
+export const ROOT_TOKEN = "root";
+const SETTINGS = `
+  primary_datacenter = "dc1"
+  connect { enabled = true }
+  peering { enabled = true }
+  ports { grpc_tls = 8503 }
+  autopilot { server_stabilization_time = "1s" }
+  acl {
+    enabled = true
+    default_policy = "deny"
+    enable_token_replication = true
+    tokens { initial_management = "root", agent = "root", replication = "root" }
+  }`;
+
+export interface Visit extends RowContext, AsyncDisposable {
+  /** The accessor ID of the tab's token. */
+  readonly accessor: string;
+  readonly faults: readonly string[];
+}
+
+export class RowCluster {
+  readonly #agents: Cluster;
+  readonly #browser: Browser;
+  #visitCount = 0;
+
+  private constructor(agents: Cluster, browser: Browser) {
+    this.#agents = agents;
+    this.#browser = browser;
+  }
+
+  static async start(): Promise<RowCluster> {
+    const options = { flags: ["-ui", `-hcl=${SETTINGS}`], token: ROOT_TOKEN };
+    const agents = await startCluster("s1 s2", options);
+    await startCluster({ ...options, dc: "dc2", servers: [{ name: "t1" }], joinWan: agents });
+    const cluster = new RowCluster(agents, await openBrowser());
+    const write = () => cluster.#clientOf("dc2").kv.put("ready", "");
+    await eventually("dc2 accepts writes", write, () => true);
+    return cluster;
+  }
+
+  close(): Promise<void> {
+    return this.#browser.close();
+  }
+
+  /** Opens an empty tab with a new management token. */
+  async visit({ dc = "dc1", cleanUp }: Row = {}): Promise<Visit> {
+    const origin = this.#origin;
+    const { AccessorID, SecretID } = await this.#clientOf("dc1").acl.token.create({
+      Policies: [{ Name: "global-management" }],
+    });
+    const opened = await openPage(this.#browser, origin, { reducedMotion: "reduce" });
+    const { page, faults } = opened;
+    // The name of the window outlasts a reload, so a logout stays in effect.
+    await page.addInitScript(`if (location.origin === "${origin}" && window.name === "") {
+      window.name = "visited";
+      sessionStorage.setItem("rollcall-token", "${SecretID}");
+    }`);
+
+    // All names have the same length, so that none is the start of another.
+    const number = (this.#visitCount += 1) + 1000;
+    const button = (name: string) => page.getByRole("button", { name, exact: true }).last();
+    const visit: Visit = {
+      page,
+      faults,
+      dc,
+      api: this.#clientOf(dc),
+      agents: this.#agents,
+      accessor: AccessorID,
+      name: `row-${number}`,
+      marker: `marked-${number}`,
+      open: async (path) => void (await page.goto(`${origin}/ui/${dc}/${path}`)),
+      button,
+      click: (name) => button(name).click(),
+      async [Symbol.asyncDispose]() {
+        await page.unrouteAll({ behavior: "ignoreErrors" });
+        await opened[Symbol.asyncDispose]();
+        await cleanUp?.(visit);
+      },
+    };
+    return visit;
+  }
+
+  get #origin(): string {
+    return `http://${this.#agents.agent("s1").address}:8500`;
+  }
+
+  #clientOf(datacenter: string): Client {
+    return new Client({ address: this.#origin, token: ROOT_TOKEN, datacenter });
+  }
+}

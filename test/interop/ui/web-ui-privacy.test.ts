@@ -1,0 +1,132 @@
+/**
+ * Opens every route and dialog with marked data, ends the login, and searches for the marker.
+ *
+ * @module-tag chromium
+ * @module-tag extended
+ */
+import type { Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { eventually } from "../harness/index.ts";
+import { editorText } from "./browser.ts";
+import { readRows } from "./read-rows.ts";
+import { ROOT_TOKEN, RowCluster, type Visit } from "./row-cluster.ts";
+
+let cluster: RowCluster;
+beforeAll(async () => void (cluster = await RowCluster.start()));
+afterAll(() => cluster?.close());
+
+/** Returns the markup, also of shadow roots, the contents of inputs, and all that is stored. */
+const everythingIn = (page: Page): Promise<string> =>
+  page.evaluate(`(async () => {
+    const textsOf = (root) => [
+      root.innerHTML,
+      ...[...root.querySelectorAll("*")].flatMap((one) => [
+        one.value,
+        ...(one.shadowRoot ? textsOf(one.shadowRoot) : []),
+      ]),
+    ];
+    const stored = [{ ...sessionStorage }, { ...localStorage }, await indexedDB.databases()];
+    const ofTab = [location.href, history.state, document.cookie];
+    return JSON.stringify([textsOf(document.documentElement), stored, ofTab]);
+  })()`);
+
+/** Also works while a dialog covers the menu, as a logout in another tab does. */
+const logOut = ({ page }: Visit): Promise<void> =>
+  page.locator("header button", { hasText: "Log out" }).dispatchEvent("click");
+
+async function deleteToken(c: Visit): Promise<void> {
+  await c.api.acl.token.delete(c.accessor);
+  // A change of the catalog ends the page's blocking query.
+  const node = { Node: "wakes-queries", Address: "127.0.0.1" };
+  await c.api.catalog.register(node);
+  await c.api.catalog.deregister(node);
+  const dialog = c.page.getByRole("dialog", { name: "Log in" });
+  await dialog.getByText("Your token is no longer valid.").waitFor();
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+}
+
+async function logIn(c: Visit, secret: string): Promise<void> {
+  await c.page.getByRole("banner").getByRole("button", { name: "Log in" }).click();
+  await c.page.getByLabel("Your token's secret ID").fill(secret);
+  await c.page.keyboard.press("Enter");
+}
+
+const ENDS = [
+  ["a logout", logOut],
+  ["the deletion of the token", deleteToken],
+] as const;
+
+const { privacy } = await readRows();
+
+describe.each(privacy.map((row) => [row.covers.join(" "), row] as const))("%s", (_, row) => {
+  test.each(ENDS)("leaves nothing after %s", async (__, end) => {
+    await using c = await cluster.visit(row);
+    const { page, marker } = c;
+    await row.open(c);
+    if (row.hasNoMarker !== true) {
+      const hasMarker = async () => (await everythingIn(page)).includes(marker);
+      await eventually("the page has the marker", hasMarker, Boolean);
+    }
+    // Stands for all that the code keeps in its variables.
+    await page.evaluate(`globalThis.kept = "${marker}"`);
+    await end(c);
+
+    await page.getByRole("banner").getByRole("button", { name: "Log in" }).waitFor();
+    expect((await everythingIn(page)).includes(marker), "the marker remains").toBe(false);
+    expect(await page.evaluate("globalThis.kept")).toBeUndefined();
+    expect(await page.evaluate("sessionStorage.length + localStorage.length")).toBe(0);
+    expect(c.faults).toEqual([]);
+  });
+});
+
+test("shows the next user neither a draft nor My changes, also in another tab", async () => {
+  await using c = await cluster.visit();
+  const { page, marker } = c;
+  const editor = page.getByRole("textbox", { name: "Value" });
+  await c.api.kv.put(`${c.name}/a`, "1");
+  await c.open(`kv/${c.name}/a/edit`);
+  await c.click("Edit");
+  await editor.fill("2");
+  await c.click("Review");
+  await page.getByRole("button", { name: /^Save/ }).click();
+  await page.getByRole("button", { name: "Undo", exact: true }).first().waitFor();
+  await page.evaluate(`history.pushState(null, "", "/ui/dc1/config-entries/service-defaults/create");
+    dispatchEvent(new PopStateEvent("popstate"))`);
+  await page.getByRole("heading", { name: /^New / }).waitFor();
+  await page.locator(".cm-content").fill(marker);
+
+  // A new tab receives the token from the first one, and replaces it.
+  const other = await page.context().newPage();
+  await other.goto(page.url());
+  await other.locator("header button", { hasText: "Log out" }).dispatchEvent("click");
+  await logIn(c, ROOT_TOKEN);
+
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  expect(await editorText(page.locator(".cm-content"))).not.toContain(marker);
+  expect(await page.locator(".own-changes").count()).toBe(0);
+});
+
+test("explains a secret that isn't ASCII", async () => {
+  await using c = await cluster.visit();
+  await c.open("services");
+  await logOut(c);
+  await logIn(c, "gehеim…");
+  expect(await c.page.getByRole("dialog").getByRole("alert").innerText()).toBe(
+    "A secret ID has only ASCII characters. Check what you pasted.",
+  );
+});
+
+// This test ends the quorum, so it comes last.
+test("logs in while there is no leader", async () => {
+  await using c = await cluster.visit();
+  await c.open("cluster");
+  await logOut(c);
+  await c.agents.agent("s2").kill("SIGKILL");
+  await c.page.getByText(/^No leader since/).waitFor();
+
+  await logIn(c, "wrong");
+  await c.page.getByText("No token matches this secret ID.").waitFor();
+  await c.page.getByLabel("Your token's secret ID").fill(ROOT_TOKEN);
+  await c.page.keyboard.press("Enter");
+  await c.page.getByRole("listitem").filter({ hasText: "s2" }).getByText("Failed").first().waitFor();
+});

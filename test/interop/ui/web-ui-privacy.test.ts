@@ -90,9 +90,9 @@ test("shows the next user neither a draft nor My changes, also in another tab", 
   await c.click("Review");
   await page.getByRole("button", { name: /^Save/ }).click();
   await page.getByRole("button", { name: "Undo", exact: true }).first().waitFor();
-  await page.evaluate(`history.pushState(null, "", "/ui/dc1/config-entries/service-defaults/create");
+  await page.evaluate(`history.pushState(null, "", "/ui/dc1/config-entries/service-defaults");
     dispatchEvent(new PopStateEvent("popstate"))`);
-  await page.getByRole("heading", { name: /^New / }).waitFor();
+  await page.getByRole("heading", { name: "Create a config entry" }).waitFor();
   await page.locator(".cm-content").fill(marker);
 
   // A new tab receives the token from the first one, and replaces it.
@@ -128,5 +128,10 @@ test("logs in while there is no leader", async () => {
   await c.page.getByText("No token matches this secret ID.").waitFor();
   await c.page.getByLabel("Your token's secret ID").fill(ROOT_TOKEN);
   await c.page.keyboard.press("Enter");
-  await c.page.getByRole("listitem").filter({ hasText: "s2" }).getByText("Failed").first().waitFor();
+  await c.page
+    .getByRole("listitem")
+    .filter({ hasText: "s2" })
+    .getByText("Failed")
+    .first()
+    .waitFor();
 });

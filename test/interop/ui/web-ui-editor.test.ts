@@ -99,6 +99,26 @@ test("saves a broken value on request, and can be used with the keyboard alone",
   expect(faults).toEqual([]);
 });
 
+test("names the invisible parts of a value, and shows an uploaded binary one", async () => {
+  await using opened = await visit("tools/other", "tools/create", { bypassCSP: true });
+  const { page, editor, faults } = opened;
+  const upload = (buffer: Buffer) =>
+    page.getByLabel("File to upload").setInputFiles({ name: "a", mimeType: "text/plain", buffer });
+
+  await upload(Buffer.from("\uFEFFa=1\r\nb=2\r\n"));
+  await page.getByRole("button", { name: "Remove byte order mark" }).waitFor();
+  expect(await page.getByLabel("Line ends").inputValue()).toBe("CRLF");
+  expect(await editorText(editor)).toBe("a=1\nb=2\n");
+  faults.push(...(await accessibilityFaults(page)));
+  await screenshot(page, "editor with CRLF");
+
+  await upload(Buffer.of(0, 255));
+  await page.getByText(/^000000 +00 ff/).waitFor();
+  faults.push(...(await accessibilityFaults(page)));
+  await screenshot(page, "editor with a binary value");
+  expect(faults).toEqual([]);
+});
+
 test("checks a new key by its name, and asks before it creates a broken one", async () => {
   await using opened = await visit("new/other", "new/create");
   const { page, editor, faults } = opened;

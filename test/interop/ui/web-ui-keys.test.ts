@@ -242,11 +242,14 @@ test("imports an export after a preview, keeps a later change, and undoes the im
 
   await cluster.send("PUT kv/file/b", "later");
   await click(page, "Import 3 keys");
-  await page.getByText(/^Imported only 2 of 3 keys: key file\/b has just changed/).waitFor();
+  await page
+    .getByText(/^Made 2 changes, but key file\/b has just changed/)
+    .last()
+    .waitFor();
   expect(await values()).toEqual(["500", "later", "500"]);
   await click(page, "Cancel");
   await click(page, "Undo");
-  await page.getByText("Undone: Imported 2 keys").waitFor();
+  await page.getByText(/^Undone: /).waitFor();
   expect(await values()).toEqual(["1", "later"]);
 
   await page.goto(cluster.urlOf("kv/empty/"));
@@ -254,7 +257,7 @@ test("imports an export after a preview, keeps a later change, and undoes the im
   expect(await faultsOfLooks(opened, "keys-empty")).toEqual([]);
   await click(page, "Import…");
   await page.getByLabel("File", { exact: true }).setInputFiles(file);
-  await page.getByText("file/a is outside empty/.").waitFor();
+  await page.getByText("Create empty/a").waitFor();
 });
 
 test("refuses an import that would fail after its first transaction", async () => {
@@ -285,12 +288,12 @@ test.each([
   [
     "delete the originals",
     'key "from/" { policy = "write" } key_prefix "from/" { policy = "read" }',
-    /^Moved 0 keys .*Permission denied/,
+    /^Couldn't move from\/: .*(denied|key:write)/,
   ],
   [
     "read all originals",
     'key_prefix "from/" { policy = "write" } key "from/b" { policy = "deny" }',
-    /^Nothing was changed: the token can't read all keys/,
+    /^Couldn't move from\/: the token can't read all keys/,
   ],
 ])("moves nothing if the token may not %s", async (name, rules, expected) => {
   await cluster.writeKeys(["from/a", "from/b"]);

@@ -260,9 +260,11 @@ describe("web UI", () => {
     await page.getByLabel("New folder").fill("new");
     await screenshot(page, "move a folder");
     await page.getByRole("button", { name: "Move", exact: true }).click();
-    const message = "Moved 1 key from old/ to new/. Skipped 1 existing or read-only key";
-    await page.getByText(message, { exact: true }).waitFor();
-    expect(await names()).toEqual(["new/a", "new/b/c", "old/a"]);
+    await page.getByText("Couldn't move old/: new/a already exists").waitFor();
+    await page.getByLabel("New folder").fill("new/er");
+    await page.getByRole("button", { name: "Move", exact: true }).click();
+    await page.getByText("Moved 2 keys from old/ to new/er/", { exact: true }).waitFor();
+    expect(await cluster.read("kv/new/er/b/c?raw")).toBe("old/b/c");
     await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
     await page.getByText(/^Undone: Moved/).waitFor();
     expect(await names()).toEqual(["new/a", "old/a", "old/b/c"]);
@@ -281,11 +283,11 @@ describe("web UI", () => {
 
     await cluster.put("/v1/kv/from/a", "default");
     await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
-    const result = await page.getByText(/^(Undone|Couldn't undo):/).textContent();
+    const result = await page.getByText(/^(Undone|Made)/).textContent();
     expect(await cluster.read("kv/to/a?raw")).toBe("moved");
     expect(await cluster.read("kv/from/b?raw")).toBe("moved");
     expect(JSON.parse(await cluster.read("kv/to/?keys"))).toEqual(["to/a"]);
-    expect(result).toContain("1 key stayed in to/");
+    expect(result).toContain("key to/a is kept");
   });
 
   test("restores a deleted folder, including its dot keys", async () => {

@@ -1,6 +1,7 @@
 /**
  * A text field with line numbers, colors and a mark at the first syntax error, built on CodeMirror.
- * It is large, so only code that is loaded on demand may import it.
+ * It changes only the bytes that the user edits. It is large, so only code that is loaded on demand
+ * may import it.
  */
 import { history, historyKeymap, standardKeymap } from "@codemirror/commands";
 import { jsonLanguage } from "@codemirror/lang-json";
@@ -8,7 +9,13 @@ import { yamlLanguage } from "@codemirror/lang-yaml";
 import { HighlightStyle, StreamLanguage, syntaxHighlighting } from "@codemirror/language";
 import { lintGutter, setDiagnostics, type Diagnostic } from "@codemirror/lint";
 import { Compartment, EditorState } from "@codemirror/state";
-import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
+import {
+  EditorView,
+  highlightSpecialChars,
+  keymap,
+  lineNumbers,
+  placeholder,
+} from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
@@ -18,6 +25,8 @@ import {
 } from "../../../src/encoding/syntax/index.ts";
 import { after } from "../browser.ts";
 import { StatusIcon } from "../components/status-icon.tsx";
+import { exactConfig, exactText, replaceText } from "./exact-text.ts";
+import { visibleText } from "./line-ends.ts";
 import "./editor.css";
 
 /** The pause in typing after which the text is checked. The check of a large text is slow. */
@@ -125,9 +134,8 @@ export function CodeEditor(props: CodeEditorProps) {
 
   // The page can replace the text too, for example with an earlier version.
   useLayoutEffect(() => {
-    const shown = view.current?.state.doc;
-    if (shown === undefined || shown.toString() === text) return;
-    view.current?.dispatch({ changes: { from: 0, to: shown.length, insert: text } });
+    const state = view.current?.state;
+    if (state && exactText(state) !== text) view.current?.dispatch(replaceText(state, text));
   }, [text]);
 
   useLayoutEffect(() => {
@@ -143,7 +151,7 @@ export function CodeEditor(props: CodeEditorProps) {
   useEffect(() => {
     return after(CHECK_DELAY_MS, () => {
       if (view.current === undefined) return;
-      if (syntax === "HCL") markFindings(view.current, findings ?? []);
+      if (syntax === "HCL") markFindings(view.current, text, findings ?? []);
       else setWarning(markFault(view.current, syntax));
       setMarked(findings ?? []);
     });
@@ -177,25 +185,33 @@ export function FindingList({ findings }: { readonly findings: readonly Finding[
   );
 }
 
-function markFindings(view: EditorView, findings: readonly Finding[]): void {
+function markFindings(view: EditorView, source: string, findings: readonly Finding[]): void {
   const { doc } = view.state;
   const marks = findings.map(({ line, range, text, isRefused }): Diagnostic => {
     const whole = doc.line(Math.min(line, doc.lines));
-    const [from, to] = range && range[1] <= doc.length ? range : [whole.from, whole.to];
+    const offsetOf = (offset: number): number => visibleText(source.slice(0, offset)).length;
+    const [from, to] =
+      range && range[1] <= source.length
+        ? [offsetOf(range[0]), offsetOf(range[1])]
+        : [whole.from, whole.to];
     return { from, to, severity: isRefused ? "error" : "warning", message: text };
   });
   view.dispatch(setDiagnostics(view.state, marks));
 }
 
-function createView(host: HTMLElement, doc: string, onChange: (text: string) => void): EditorView {
+function createView(host: HTMLElement, text: string, onChange: (text: string) => void): EditorView {
   // In a document, CodeMirror would add a <style> element, which the content security policy
   // forbids. In a shadow root, it uses a constructed style sheet.
   const root = host.attachShadow({ mode: "open" });
   return new EditorView({
-    doc,
     root,
     parent: root,
-    extensions: [
+    ...exactConfig(text, [
+      highlightSpecialChars(),
+      EditorView.domEventHandlers({ paste: pasteWholeText }),
+      EditorView.clipboardOutputFilter.of((copied, state) =>
+        copied === state.doc.toString() ? exactText(state) : copied,
+      ),
       lineNumbers(),
       lintGutter(),
       history(),
@@ -206,10 +222,23 @@ function createView(host: HTMLElement, doc: string, onChange: (text: string) => 
       THEME,
       EditorView.lineWrapping,
       EditorView.updateListener.of(({ docChanged, state }) => {
-        if (docChanged) onChange(state.doc.toString());
+        if (docChanged) onChange(exactText(state));
       }),
-    ],
+    ]),
   });
+}
+
+/** A text that replaces everything keeps its line ends. A part gets those of its surroundings. */
+function pasteWholeText({ clipboardData }: ClipboardEvent, view: EditorView): boolean {
+  const { state } = view;
+  const { from, to } = state.selection.main;
+  const text = clipboardData?.getData("text/plain") ?? "";
+  if (state.readOnly || text === "" || to - from < state.doc.length) return false;
+
+  const selection = { anchor: visibleText(text).length };
+  const replacement = replaceText(state, text);
+  view.dispatch({ ...replacement, selection, scrollIntoView: true, userEvent: "input.paste" });
+  return true;
 }
 
 /** Marks the first mistake in the editor, and returns its description, or "" if there is none. */
@@ -228,7 +257,7 @@ function markFault(view: EditorView, syntax: Syntax | undefined): string {
 
 /** Returns a sentence about the first mistake in a text, or "" if there is none. */
 export function syntaxWarning(text: string, syntax: Syntax | undefined): string {
-  const fault = syntax && findSyntaxFault(text, syntax);
+  const fault = syntax && findSyntaxFault(visibleText(text), syntax);
   return syntax && fault ? describeFault(fault, syntax) : "";
 }
 

@@ -1,11 +1,11 @@
 /** The changed lines of a text, marked with + and - and with colors. */
-import { diffLines, withoutDistantLines } from "./diff.ts";
+import { diffLines, withoutDistantLines, withSymbols } from "./diff.ts";
 import "./editor.css";
 
 const MARKS = { same: " ", removed: "-", added: "+" } as const;
 
 export function DiffView({ before, after }: { readonly before: string; readonly after: string }) {
-  const lines = withoutDistantLines(diffLines(before, after));
+  const lines = withoutDistantLines(diffLines(...withSymbols(before, after)));
   return (
     <pre class="diff" tabIndex={0}>
       {lines.map((line, at) =>

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { diffLines, withoutDistantLines } from "./diff.ts";
+import { diffLines, withoutDistantLines, withSymbols } from "./diff.ts";
 
 const MARKS = { same: " ", removed: "-", added: "+" } as const;
 const show = (before: string, after: string): string =>
@@ -15,6 +15,15 @@ test.each([
   ["a b c d", "a d", " a-b-c d"],
 ])("%s to %s: %s", (before, after, expected) => {
   expect(show(before.replaceAll(" ", "\n"), after.replaceAll(" ", "\n"))).toBe(expected);
+});
+
+test.each([
+  ["\uFEFFa", "a", "-<BOM>a+a"],
+  ["a\r\nb", "a\nb", "-a␍+a b"],
+  ["a\r\nb\n", "a\r\nc\n", " a␍-b+c "],
+  ["a\r\nb", "a\r\nc", " a-b+c"],
+])("shows the invisible differences of %j and %j", (before, after, expected) => {
+  expect(show(...withSymbols(before, after))).toBe(expected);
 });
 
 test("contains all lines of both texts", () => {

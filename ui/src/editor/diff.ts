@@ -1,5 +1,6 @@
 /** The difference between two texts, line by line. */
 import { diffArrays } from "diff";
+import { BYTE_ORDER_MARK, lineEndName } from "./line-ends.ts";
 
 export interface DiffLine {
   readonly kind: "same" | "removed" | "added";
@@ -27,6 +28,17 @@ export function diffLines(before: string, after: string): readonly DiffLine[] {
   return changes.flatMap(({ added, removed, value }) =>
     markAs(added ? "added" : removed ? "removed" : "same", value),
   );
+}
+
+/**
+ * Returns two texts with a visible symbol for each byte order mark and carriage return. If all
+ * lines of both texts end with CRLF, the line ends are no difference, and get no symbol.
+ */
+export function withSymbols(before: string, after: string): readonly [string, string] {
+  const isUniform = [before, after].every((text) => ["", "CRLF"].includes(lineEndName(text)));
+  const show = (text: string): string =>
+    text.replaceAll("\r", isUniform ? "" : "␍").replaceAll(BYTE_ORDER_MARK, "<BOM>");
+  return [show(before), show(after)];
 }
 
 /**

@@ -9,7 +9,19 @@ test.each([
   ["plain", "text"],
   ['{"a": 1}', "JSON"],
   ['{"a": 1', "invalid JSON"],
-  ["a\r\nb", "binary"],
+  ["[1, 2,]", "invalid JSON"],
+  ["[{ a: 1 }]", "invalid JSON"],
+  ["{'a': 1}", "invalid JSON"],
+  ['\uFEFF{"a": 1}\r\n', "JSON"],
+  ["[section]\nname = a", "text"],
+  ["[[servers]]\nname = a", "text"],
+  ['["a.b"]\nname = 1', "text"],
+  ["[2027-01-09] started", "text"],
+  ["[::1]:8500", "text"],
+  ['{{ key "a" }}', "text"],
+  ["{% if a %}", "text"],
+  ["{name}", "text"],
+  ["a\r\nb", "text"],
   ["a\0b", "binary"],
 ])("%j is %s", (text, format) => {
   expect(formatOf(textOf(bytes(text)))).toBe(format);
@@ -26,7 +38,10 @@ test.each([
   ["config/metadata", "a", "a", undefined],
   ["app.json", "a", "a", "JSON"],
   ["app", "{", "{}", "JSON"],
+  ["app", "{ a }", "{}", "JSON"],
   ["app", "[section]", "name = a", undefined],
+  ["app", "[section]", "", undefined],
+  ["app", "{{ a }}", "", undefined],
 ])("the editor checks the key %s with %j, formerly %j, as %s", (key, text, stored, syntax) => {
   expect(syntaxOf(key, text, stored)).toBe(syntax);
 });

@@ -1,5 +1,6 @@
 /** The value of a key: its format, its text, and how it is shown. */
 import type { Syntax } from "../../../src/encoding/syntax/index.ts";
+import { visibleText } from "./line-ends.ts";
 
 export type KvFormat = "JSON" | "invalid JSON" | "YAML" | "text" | "binary" | "empty";
 
@@ -7,7 +8,7 @@ export type KvFormat = "JSON" | "invalid JSON" | "YAML" | "text" | "binary" | "e
 export function formatOf(text: string | undefined, key = ""): KvFormat {
   if (text === undefined) return "binary";
   if (text === "") return "empty";
-  if (beginsLikeJson(text) && isJson(text)) return "JSON";
+  if (beginsWithBracket(text) && isJson(text)) return "JSON";
   if (isYamlKey(key)) return "YAML";
   return beginsLikeJson(text) ? "invalid JSON" : "text";
 }
@@ -15,20 +16,33 @@ export function formatOf(text: string | undefined, key = ""): KvFormat {
 /**
  * Returns the syntax that the editor checks, or undefined for plain text. Without a known ending of
  * the key, a text counts as JSON if it begins like JSON, unless the stored value was plain text.
+ * If the stored value was JSON, a bracket is enough.
  */
 export function syntaxOf(key: string, text: string, stored: string): Syntax | undefined {
   if (isYamlKey(key)) return "YAML";
   if (/\.json$/i.test(key)) return "JSON";
-  return beginsLikeJson(text) && formatOf(stored) !== "text" ? "JSON" : undefined;
+  const format = formatOf(stored);
+  if (format === "text") return undefined;
+  return (format === "JSON" ? beginsWithBracket : beginsLikeJson)(text) ? "JSON" : undefined;
 }
 
 /** Spring reads YAML from keys with the name `data`. */
 const isYamlKey = (key: string): boolean => /\.ya?ml$/i.test(key) || key.endsWith("/data");
-const beginsLikeJson = (text: string): boolean => /^\s*[[{]/.test(text);
+const beginsWithBracket = (text: string): boolean => /^\s*[[{]/.test(text);
+
+/** Opening brackets, and then an object with a quoted name, or an item of a list. */
+const JSON_START =
+  /^[\s[]*(\{\s*(["'}]|\w+:\s|$)|["'\]]|(-?\d+(\.\d+)?|true|false|null)\s*([,\]]|$)|$)/;
+/** A heading of an INI or TOML file, or the start of a log line, with more text after it. */
+const SECTION = /^\s*\[[^[\]{,\n]+\]\s*[^\s\],]/;
+
+/** Templates, INI files and IPv6 addresses also begin with a bracket. */
+const beginsLikeJson = (text: string): boolean =>
+  beginsWithBracket(text) && JSON_START.test(text) && !SECTION.test(text);
 
 function isJson(text: string): boolean {
   try {
-    JSON.parse(text);
+    JSON.parse(visibleText(text));
     return true;
   } catch {
     return false;

@@ -1,41 +1,46 @@
 /** Creates a key, or a folder if the name ends with a slash. */
 import { useState } from "preact/hooks";
-import { useWriteObstacle } from "../api/permission.ts";
-import { client } from "../api/connection.ts";
-import { saveKey, undoOf } from "./kv-changes.ts";
-import { syntaxOf } from "../editor/kv-value.ts";
-import { hrefOf, open, queryValue } from "../navigation/location.ts";
-import { CodeEditor, syntaxWarning } from "../editor/code-editor.tsx";
-import { Dialog } from "../components/dialog.tsx";
+import { useAction } from "../api/action.ts";
+import { useDraft } from "../api/draft.ts";
+import { isFolder } from "../api/read-entries.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { Findings } from "../components/findings.tsx";
-import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
-import { SaveButtons } from "../editor/text-editor.tsx";
+import { syntaxWarning } from "../editor/code-editor.tsx";
+import type { Content } from "../editor/edit.ts";
+import { syntaxOf } from "../editor/kv-value.ts";
+import { Review } from "../editor/text-editor.tsx";
+import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import type { Page } from "../navigation/routes.ts";
+import { encodeValue } from "./key-edit.ts";
+import { nameProblem } from "./key-name.ts";
+import { saveKey } from "./kv-changes.ts";
+import { ValueField } from "./value-field.tsx";
+
+const FOLDER_VALUE =
+  "A name that ends with a slash creates a folder, which has no value. Add the key's name.";
 
 export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "create-key" }> }) {
   const { dc, folder } = page;
-  const [key, setKey] = useState(folder + queryValue("name"));
-  const [value, setValue] = useState("");
+  const suggested = folder + queryValue("name");
+  const draft = useDraft<{ key: string; content: Content }>(`new-key/${suggested}`, {
+    key: suggested,
+    content: { text: "" },
+  });
+  const { key, content } = draft.value;
   const [warning, setWarning] = useState("");
-  const syntax = syntaxOf(key, value, "");
-  const obstacle = useWriteObstacle(key === folder ? [] : [["key", key]]);
+  const syntax = content.bytes ? undefined : syntaxOf(key, content.text, "");
+  const hasValue = content.text !== "" || content.bytes !== undefined;
+  const problem = nameProblem(key) || (key !== "" && isFolder(key) && hasValue ? FOLDER_VALUE : "");
 
-  const create = async (): Promise<void> => {
-    setWarning("");
-    const api = client.peek();
-    try {
-      if (!(await saveKey(api, key, value, undefined))) {
-        say(`${key} already exists`, { isError: true });
-        return;
-      }
-      const created = await api.kv.get(key);
-      sayChanged(`Created ${key}`, created && undoOf(api, [{ before: undefined, after: created }]));
-      open(hrefOf({ name: "kv", dc, path: key }));
-    } catch (error) {
-      say(`Not created: ${(error as Error).message}`, { isError: true });
-    }
-  };
+  const create = useAction("create-key", {
+    target: suggested,
+    job: `create ${key}`,
+    needs: key === folder ? [] : [["key", key]],
+    draft,
+    run: (api) => saveKey(api, key, encodeValue(content), undefined),
+    onDone: () => open(hrefOf({ name: "kv", dc, path: key })),
+  });
 
   return (
     <>
@@ -44,42 +49,41 @@ export function CreateKeyPage({ page }: { readonly page: Extract<Page, { name: "
         class="card form-card"
         onSubmit={(event) => {
           event.preventDefault();
-          const found = syntaxWarning(value, syntax);
-          if (found === "") void create();
+          const found = syntaxWarning(content.text, syntax);
+          if (found === "") create.start();
           else setWarning(found);
         }}
       >
         <label>
           Name
-          <input
-            required
-            autofocus
-            autocomplete="off"
-            spellcheck={false}
-            value={key}
-            onInput={(event) => setKey(event.currentTarget.value)}
-          />
+          <input required autofocus autocomplete="off" spellcheck={false} {...draft.bind("key")} />
         </label>
-        <div class="code-field">
-          <span aria-hidden="true">Value</span>
-          <CodeEditor text={value} syntax={syntax} onInput={setValue} />
-        </div>
-        <Findings texts={[obstacle]} />
+        <ValueField
+          {...{ content, syntax }}
+          onInput={(typed) => draft.set({ ...draft.value, content: typed })}
+        />
+        <Findings texts={[problem, create.obstacle]} />
+        <ActionProblem action={create} />
         <p class="actions">
-          <button type="submit" class="primary" disabled={obstacle !== ""} title={obstacle}>
+          <ActionButton action={create} type="submit" class="primary" disabled={problem !== ""}>
             Create
-          </button>
-          <a class="button" href={hrefOf({ name: "kv", dc, path: folder })}>
+          </ActionButton>
+          <a
+            class="button"
+            href={hrefOf({ name: "kv", dc, path: folder })}
+            onClick={() => draft.discard()}
+          >
             Cancel
           </a>
         </p>
       </form>
       {warning !== "" && (
-        <Dialog title={`Create ${key}`} onClose={() => setWarning("")}>
-          <h2>Create {key}?</h2>
-          <p class="warning syntax-fault">{warning}</p>
-          <SaveButtons isBroken save={() => void create()} cancel={() => setWarning("")} />
-        </Dialog>
+        <Review
+          title={`Create ${key}`}
+          warnings={[warning]}
+          save={create}
+          close={() => setWarning("")}
+        />
       )}
     </>
   );

@@ -4,6 +4,7 @@ import { Radio } from "lucide-static";
 import { Fragment } from "preact";
 import { catalog } from "../api/catalog.ts";
 import { datacenter } from "../api/connection.ts";
+import { describeError } from "../api/errors.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
@@ -55,7 +56,9 @@ export function FolderReaders({
           These settings are also used by {countOf(omittedCount, "other service")}.
         </div>
       )}
-      {error !== undefined && <div class="warning">Can't load the rollout: {error.message}</div>}
+      {error !== undefined && (
+        <div class="warning">Can't load the rollout: {describeError(error)}</div>
+      )}
       {names.length > 0 && rollouts.length === 0 && (
         <div>
           <Icon of={Radio} />

@@ -8,6 +8,7 @@ import { useAllowed } from "../api/permission.ts";
 import { token, isLoginOpen } from "../api/token.ts";
 import { hrefOf, queryValue } from "../navigation/location.ts";
 import { authorName } from "../changes/changes.ts";
+import { Card } from "../components/card.tsx";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { countOf } from "../components/count-of.ts";
 import { matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
@@ -21,14 +22,15 @@ import { useUsage } from "../usage/read-usage.ts";
 import { matchesUnused, UnknownNote, UnusedFilter, unusedPeriod } from "../usage/unused-filter.tsx";
 import { DEFAULT_PERIOD, keyVerdicts, unknown } from "../usage/usage.ts";
 import { UsedBy } from "../usage/used-by.tsx";
+import { ValueView } from "../values/value-view.tsx";
 import { FolderReaders } from "./folder-readers.tsx";
 import { exportFolder, ImportDialog } from "./import-dialog.tsx";
-import { DialogButton, FolderActions } from "./key-actions.tsx";
+import { DialogButton, FolderActions, KeyActions } from "./key-actions.tsx";
 import { agoText } from "./key-history.tsx";
 import { KeyTable, type KeyTableProps } from "./key-table.tsx";
 import { LastDelete } from "./last-delete.tsx";
 import { folderOf, isFolder, readNames } from "../api/read-entries.ts";
-import { useRollouts, useWrites } from "./read-folder.ts";
+import { useRollouts, useValues, useWrites } from "./read-folder.ts";
 
 type FolderProps = Readonly<{ dc: string; folder: string }>;
 
@@ -101,6 +103,7 @@ function Folder({ dc, folder, names, index, exists, isPartial }: ListedProps) {
             {...readers}
             hidden={names.length > 0 ? readers.hidden : "no"}
           />
+          {exists && folder !== "" && <FolderValue folder={folder} index={index} />}
           <PartialNote isPartial={isPartial && names.length > 0} />
           {names.length === 0 ? (
             <NoKeys folder={folder} isPartial={isPartial} lastWrite={writes[0]} />
@@ -110,6 +113,24 @@ function Folder({ dc, folder, names, index, exists, isPartial }: ListedProps) {
         </>
       )}
     </>
+  );
+}
+
+/** Other clients can store a value under the name of a folder. */
+function FolderValue({ folder, index }: Readonly<{ folder: string; index: string }>) {
+  const entry = useValues([folder], index).value?.entries.get(folder);
+  if (entry === undefined || entry.Value.length === 0) return null;
+  return (
+    <Card
+      title={`Value of ${folder}`}
+      action={
+        <Menu label="Key actions" isPlain>
+          <KeyActions entry={entry} canDelete />
+        </Menu>
+      }
+    >
+      <ValueView entry={entry} />
+    </Card>
   );
 }
 

@@ -3,17 +3,19 @@ import { signal } from "@preact/signals";
 import type { KvEntry } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { client, datacenter, writeObstacle } from "../api/connection.ts";
+import { useAction } from "../api/action.ts";
+import { datacenter, writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { download } from "../browser.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { shownTarget } from "../components/first-step.tsx";
 import { Menu } from "../components/menu.tsx";
-import { copy, say, sayChanged } from "../components/messages.tsx";
+import { copy } from "../components/messages.tsx";
 import { CopyFolder, DeleteFolder } from "./folder-dialogs.tsx";
-import { deleteKey, undoOf } from "./kv-changes.ts";
+import { deleteKey } from "./kv-changes.ts";
 import { textOf } from "../values/value-text.ts";
 import { folderOf } from "../api/read-entries.ts";
 
@@ -119,16 +121,12 @@ export function KeyActions({ entry, canDelete }: Readonly<{ entry: KvEntry; canD
 }
 
 function DeleteKey({ entry, close }: Readonly<{ entry: KvEntry; close: () => void }>) {
-  const remove = async (): Promise<void> => {
-    const api = client.peek();
-    try {
-      if (!(await deleteKey(api, entry))) throw new Error("someone else changed this key");
-      sayChanged(`Deleted ${entry.Key}`, undoOf(api, [{ before: entry, after: undefined }]));
-    } catch (failure) {
-      say(`Not deleted: ${(failure as Error).message}`, { isError: true });
-    }
-    close();
-  };
+  const remove = useAction("delete-key", {
+    target: entry.Key,
+    job: `delete ${entry.Key}`,
+    run: (api) => deleteKey(api, entry),
+    onDone: close,
+  });
 
   return (
     <Dialog title={`Delete ${entry.Key}`} onClose={close}>
@@ -137,10 +135,11 @@ function DeleteKey({ entry, close }: Readonly<{ entry: KvEntry; close: () => voi
         Apps that watch this key see the change immediately.
         {entry.Session !== undefined && " A session holds its lock, which Undo cannot restore."}
       </p>
+      <ActionProblem action={remove} />
       <p class="actions">
-        <button type="button" class="danger" onClick={() => void remove()}>
+        <ActionButton action={remove} class="danger">
           Delete
-        </button>
+        </ActionButton>
         <button type="button" autofocus onClick={close}>
           Cancel
         </button>

@@ -5,7 +5,6 @@ import { useMemo, useState } from "preact/hooks";
 import { revisionOfKeys, settingKeysOf } from "../../../src/status/index.ts";
 import { writeObstacle } from "../api/connection.ts";
 import { useAllowed } from "../api/permission.ts";
-import { draftOf, setDraft } from "../editor/drafts.ts";
 import { hrefOf, open } from "../navigation/location.ts";
 import { UndoButton } from "../changes/undo-button.tsx";
 import { Card, MoreLink } from "../components/card.tsx";
@@ -13,7 +12,7 @@ import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
 import { actionOf, bylineOf, HiddenVersions, useVersions } from "./key-history.tsx";
-import { textOf } from "../values/value-text.ts";
+import { editOf, useKeyDraft } from "./key-edit.ts";
 import { useReplication, type FolderRollout } from "./read-folder.ts";
 import { ValueDiff, ValueView } from "../values/value-view.tsx";
 
@@ -38,9 +37,9 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
   const previous = versions[0]?.index === ModifyIndex ? versions[1]?.entry : undefined;
   const counts = useMemo(() => countInstances(name, versions, rollouts), [versions, rollouts]);
 
+  const draft = useKeyDraft(name);
   const edit = (): void => {
-    const id = `${dc} ${name}`;
-    setDraft(id, draftOf(id) ?? { text: entry.text(), base: entry });
+    draft.set(draft.value ?? editOf(entry));
     open(href);
   };
 
@@ -68,7 +67,7 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
             {canChange && previous && (
               <UndoButton needs={[["key", name]]} index={ModifyIndex} subject={name} />
             )}
-            {canChange && textOf(entry.Value) !== undefined && (
+            {canChange && (
               <button
                 type="button"
                 class="small"
@@ -102,7 +101,7 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
                   On {countOf(counts[at], "instance")}
                 </small>
               ) : (
-                <small>{actionOf(version)}</small>
+                <small>{actionOf(version, versions[at + 1], entry, writes)}</small>
               )}
             </li>
           ))}

@@ -3,6 +3,7 @@
  * it.
  */
 import type { KvEntry, KvVersion, StateChange } from "@rollcall/client";
+import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
 import { hrefOf } from "../navigation/location.ts";
@@ -10,7 +11,6 @@ import { parseTimeMs, wallMs } from "../browser.ts";
 import { authorName } from "../changes/changes.ts";
 import { Card } from "../components/card.tsx";
 import { duration, momentOf } from "../components/time.ts";
-import { textOf } from "../values/value-text.ts";
 import { useWrites } from "./read-folder.ts";
 import { ValueDiff } from "../values/value-view.tsx";
 
@@ -48,8 +48,22 @@ export function bylineOf({ index, time }: KvVersion, writes: readonly StateChang
   return [write && authorName(write), time && agoText(time)].filter(Boolean).join(" · ");
 }
 
-export const actionOf = ({ entry, index }: KvVersion): string =>
-  entry === undefined ? "Deleted" : entry.CreateIndex === index ? "Created" : "";
+/**
+ * Returns what the write of a version did, or "" if that is unknown. A version does not say whether
+ * it has created the key, and the list of versions can start later.
+ */
+export function actionOf(
+  { entry, index }: KvVersion,
+  previous: KvVersion | undefined,
+  current: KvEntry | undefined,
+  writes: readonly StateChange[],
+): string {
+  if (entry === undefined) return "Deleted";
+  const write = writes.find(({ Index, Name }) => Index === index && Name === entry.Key);
+  if (write?.Action === "created" || index === current?.CreateIndex) return "Created";
+  if (previous !== undefined) return previous.entry ? "Changed" : "Created";
+  return write?.Action === "changed" ? "Changed" : "";
+}
 
 export function HiddenVersions({ dc, name }: Readonly<{ dc: string; name: string }>) {
   return (
@@ -66,24 +80,23 @@ interface KeyHistoryProps {
   readonly name: string;
   readonly versions: readonly KvVersion[];
   /**
-   * The history lacks some deletions, such as that of an expired key. The first version is then not
-   * the current one.
+   * The stored key. The history lacks some deletions, such as that of an expired key, so the first
+   * version is not always the current one.
    */
-  readonly keyExists: boolean;
-  /** Opens an earlier version for a review; undefined if the key cannot be written. */
-  readonly restore: ((entry: KvEntry) => void) | undefined;
+  readonly current: KvEntry | undefined;
+  readonly restoreButton: (entry: KvEntry) => ComponentChildren;
 }
 
 /** Shows the versions of a key, each as its difference from the one before. */
-export function KeyHistory({ name, versions, keyExists, restore }: KeyHistoryProps) {
+export function KeyHistory({ name, versions, current, restoreButton }: KeyHistoryProps) {
   const writes = useWrites(name, String(versions[0]?.index));
   return (
     <Card title="History" note={String(versions.length)} class="key-history">
       <ol>
         {versions.map((version, at) => {
           const { entry, index, time } = version;
-          const isCurrent = at === 0 && keyExists;
-          const tag = isCurrent ? "Current" : actionOf(version);
+          const isCurrent = at === 0 && current !== undefined;
+          const tag = isCurrent ? "Current" : actionOf(version, versions[at + 1], current, writes);
           return (
             <li key={index}>
               <div class="inline">
@@ -92,11 +105,7 @@ export function KeyHistory({ name, versions, keyExists, restore }: KeyHistoryPro
                 <small class="grow truncate" title={time && momentOf(parseTimeMs(time))}>
                   {bylineOf(version, writes)}
                 </small>
-                {!isCurrent && restore && entry && textOf(entry.Value) !== undefined && (
-                  <button type="button" class="small" onClick={() => restore(entry)}>
-                    {keyExists ? "Restore…" : "Restore"}
-                  </button>
-                )}
+                {!isCurrent && entry && restoreButton(entry)}
               </div>
               {entry && (
                 <ValueDiff

@@ -2,6 +2,7 @@
 import type { KvEntry, StateChange } from "@rollcall/client";
 import { FileText, Folder, KeyRound } from "lucide-static";
 import { useState } from "preact/hooks";
+import { describeError } from "../api/errors.ts";
 import { hrefOf, queryValue, setQueryValue } from "../navigation/location.ts";
 import { authorName, authorOf } from "../changes/changes.ts";
 import { columnWidths } from "../components/column-widths.ts";
@@ -43,7 +44,7 @@ export function KeyTable(props: KeyTableProps) {
 
   return (
     <>
-      {error !== undefined && <p class="finding">Can't load values: {error.message}</p>}
+      {error !== undefined && <p class="finding">Can't load values: {describeError(error)}</p>}
       <div class="card">
         <div
           class="key-table"

@@ -3,6 +3,7 @@ import { ChevronDown, ChevronRight, FileText, Folder, FolderOpen } from "lucide-
 import { useEffect, useState } from "preact/hooks";
 import { client, consistency } from "../api/connection.ts";
 import { polled, useLive, useLoaded } from "../api/live-query.ts";
+import { describeError } from "../api/errors.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { after } from "../browser.ts";
 import { Icon } from "../components/icon.tsx";
@@ -139,7 +140,7 @@ function Matches({ dc, path, search }: TreeProps & { readonly search: string }) 
         ))}
       </ul>
       <p class="detail" role="status">
-        {error !== undefined && `The search failed: ${error.message}`}
+        {error !== undefined && `The search failed: ${describeError(error)}`}
         {keys?.length === SHOWN_MAX
           ? "Keep typing to narrow the search."
           : keys?.length === 0 && "No visible keys match."}

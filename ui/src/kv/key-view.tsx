@@ -2,31 +2,35 @@
 import { KvEntry, type DirEntry, type KvReplicationState } from "@rollcall/client";
 import { Pencil } from "lucide-static";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { useAction } from "../api/action.ts";
 import { client, writeObstacle } from "../api/connection.ts";
 import { useLive } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
-import { draftOf, setDraft } from "../editor/drafts.ts";
+import { refused, resultOfPlan, revert } from "../api/result.ts";
+import { ActionButton } from "../components/action-button.tsx";
 import { hrefOf, urlOf } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { CopyButton } from "../components/copy-button.tsx";
 import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
-import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Failure, Loading } from "../components/states.tsx";
 import { momentOf } from "../components/time.ts";
-import { LazyTextEditor } from "../editor/text-view.tsx";
+import { lazy } from "../components/lazy.tsx";
 import { FolderReaders } from "./folder-readers.tsx";
 import { KeyActions } from "./key-actions.tsx";
 import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.tsx";
-import { problemOf } from "../api/problem-of.ts";
-import { saveKey, undoOf } from "./kv-changes.ts";
+import { editOf, useKeyDraft } from "./key-edit.ts";
 import { formatOf } from "../editor/kv-value.ts";
 import { textOf } from "../values/value-text.ts";
 import { folderOf } from "../api/read-entries.ts";
 import { useReplication, useRollouts } from "./read-folder.ts";
 import { ValueView } from "../values/value-view.tsx";
+
+const KeyEditor = lazy("The editor", async () => (await import("./key-editor.tsx")).KeyEditor, {
+  isTab: true,
+});
 
 interface KeyProps {
   readonly dc: string;
@@ -56,20 +60,20 @@ function NoKey({ dc, name }: KeyProps) {
   const folder = folderOf(name);
   const versions = useVersions(name, 0);
   const isWritable = useAllowed("key", name, "write");
+  const { value: edit } = useKeyDraft(name);
   const deletedAt = versions[0]?.entry === undefined ? versions[0]?.time : undefined;
 
-  const restore = async (entry: KvEntry): Promise<void> => {
-    const api = client.peek();
-    try {
+  const restore = useAction("restore-key", {
+    target: name,
+    job: `restore ${name}`,
+    run: async (api, entry: KvEntry) => {
       const plan = await api.planner.planWrite([entry]);
+      if (plan.warnings.length > 0) return refused("this version has expired");
+      if (plan.steps.length === 0) return refused("it exists again");
       const result = await api.planner.apply(plan);
-      const problem = problemOf(result) ?? plan.warnings[0];
-      if (problem !== undefined) throw new Error(problem);
-      sayChanged(`Restored ${name}`, undoOf(api, result.done));
-    } catch (failure) {
-      say(`Not restored: ${(failure as Error).message}`, { isError: true });
-    }
-  };
+      return resultOfPlan(result, `Restored ${name}`, revert(result.done));
+    },
+  });
 
   return (
     <>
@@ -89,6 +93,7 @@ function NoKey({ dc, name }: KeyProps) {
           </a>
         )}
       </PageHeader>
+      {edit && <KeyEditor name={name} edit={edit} entry={undefined} />}
       {!isWritable && (
         <Card title="History">
           <HiddenVersions dc={dc} name={name} />
@@ -98,8 +103,12 @@ function NoKey({ dc, name }: KeyProps) {
         <KeyHistory
           name={name}
           versions={versions}
-          keyExists={false}
-          restore={(entry) => void restore(entry)}
+          current={undefined}
+          restoreButton={(entry) => (
+            <ActionButton action={restore} args={[entry]} class="small">
+              Restore
+            </ActionButton>
+          )}
         />
       )}
     </>
@@ -112,33 +121,20 @@ interface EntryProps extends KeyProps {
 }
 
 function Entry({ dc, name, entry, isDeleted }: EntryProps) {
-  const id = `${dc} ${name}`;
-  const draft = draftOf(id);
+  const draft = useKeyDraft(name);
   const source = useReplication(name);
   const text = textOf(entry.Value);
   const isWritable = useAllowed("key", name, "write");
   const canChange = !isDeleted && source === undefined && isWritable;
 
-  /** Opens the editor with the text of this or an earlier version. */
+  /** Opens the editor with the value of this or an earlier version. */
   const edit = (version: KvEntry): void => {
-    setDraft(id, { text: version.text(), base: entry });
+    draft.set(editOf(entry, version.Value));
     scrollTo(0, 0);
   };
   const current = isDeleted ? undefined : entry;
-  const write = async (written: string): Promise<boolean> => {
-    const api = client.peek();
-    if (!(await saveKey(api, name, written, current))) return false;
-    const saved = await api.kv.get(name);
-    setDraft(id, saved && { text: written, base: saved });
-    // Another client may have written the key since, and Undo must not revert that.
-    const isOwn = saved?.text() === written;
-    const undo = isOwn ? undoOf(api, [{ before: current, after: saved }]) : undefined;
-    sayChanged(`${current === undefined ? "Created" : "Saved"} ${name}`, undo);
-    return true;
-  };
 
-  const obstacle =
-    writeObstacle.value || (text === undefined ? "Binary values cannot be edited here." : "");
+  const obstacle = writeObstacle.value;
   const versions = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
   const folder = folderOf(name);
   const readers = useRollouts(folder, String(entry.ModifyIndex));
@@ -158,7 +154,7 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
           </a>
         )}
         <CopyButton label="Copy link" what="Link" text={() => urlOf(location.href)} />
-        {draft === undefined && canChange && (
+        {draft.value === undefined && canChange && (
           <button
             type="button"
             class="primary"
@@ -181,16 +177,12 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
       )}
       {source !== undefined && <Copied dc={dc} name={name} source={source} />}
       <FolderReaders folder={folder} {...readers} />
-      {draft === undefined ? (
+      {draft.value === undefined ? (
         <Card title="Value" note={isWritable ? "" : "Read only"}>
           <ValueView entry={entry} />
         </Card>
       ) : (
-        <LazyTextEditor
-          noun="key"
-          needs={[["key", name]]}
-          {...{ id, name, draft, current, write }}
-        />
+        <KeyEditor name={name} edit={draft.value} entry={current} />
       )}
       {!isWritable && (
         <Card title="History">
@@ -201,8 +193,15 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
         <KeyHistory
           name={name}
           versions={versions}
-          keyExists={!isDeleted}
-          restore={canChange && obstacle === "" ? edit : undefined}
+          current={current}
+          restoreButton={(version) =>
+            canChange &&
+            obstacle === "" && (
+              <button type="button" class="small" onClick={() => edit(version)}>
+                Restore…
+              </button>
+            )
+          }
         />
       )}
     </>

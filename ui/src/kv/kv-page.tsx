@@ -10,7 +10,7 @@ import "./kv.css";
 
 export function KvPage({ page: { dc, path } }: { readonly page: Extract<Page, { name: "kv" }> }) {
   return (
-    <div key={`${dc} ${token.value}`} class="bleed kv">
+    <div key={token.value} class="bleed kv">
       <KeyTree dc={dc} path={path} />
       <div key={path} class="page">
         {isFolder(path) ? <FolderView dc={dc} folder={path} /> : <KeyView dc={dc} name={path} />}

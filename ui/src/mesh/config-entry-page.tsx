@@ -1,5 +1,5 @@
 /** A config entry as JSON, and its editor. The servers validate each write. */
-import { ApiError, type ConfigKind } from "@rollcall/client";
+import { ApiError, type Client, type ConfigKind } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { commandLine } from "../components/command-line.ts";
 import {
@@ -13,7 +13,9 @@ import {
   StoredEntry,
 } from "./config-entries.ts";
 import { client, writeObstacle } from "../api/connection.ts";
-import { draftOf, setDraft } from "../editor/drafts.ts";
+import { useAction } from "../api/action.ts";
+import { done, refused, type Result } from "../api/result.ts";
+import { draftOf, setDraft, type Draft, type Version } from "../editor/drafts.ts";
 import { useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf, open } from "../navigation/location.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
@@ -61,17 +63,15 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
   const id = `config ${dc} ${kind}`;
   const draft = draftOf(id) ?? { text: exampleOf(kind), base: undefined };
 
-  const create = async (text: string): Promise<boolean> => {
-    const api = client.peek();
+  const create = async (api: Client, text: string): Promise<Result> => {
     const entry = parseEntry(text);
     const path = `${entry.kind}/${entry.name}`;
     // The servers accept an equal entry with any index, and Undo would delete it.
     const undo = !(await readEntry(api, entry)) && (await replaceEntry(api, undefined, entry));
     if (!undo) throw new Error(`${path} already exists.`);
     setDraft(id, undefined);
-    sayChanged(`Created ${path}`, undo);
     open(hrefOf({ name: "config-entry", dc, kind: entry.kind, entry: entry.name }));
-    return true;
+    return done(`Created ${path}`, () => undo().then(() => done("")));
   };
   const select = (selected: string): void =>
     open(hrefOf({ name: "config-entry", dc, kind: selected, entry: "" }));
@@ -94,15 +94,13 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
           </select>
         </label>
       </div>
-      <LazyTextEditor
+      <EntryEditor
         id={id}
-        noun="entry"
         name="the new entry"
         draft={draft}
         needs={needsOfText(draft.text)}
         current={undefined}
         write={create}
-        conceal={hideNewKeys}
       />
     </>
   );
@@ -150,12 +148,11 @@ function Entry(props: EntryProps) {
     );
   }
 
-  const write = async (text: string): Promise<boolean> => {
-    const undo = await replaceEntry(client.peek(), entry, parseEntry(text, entry));
-    if (undo === undefined) return false;
+  const write = async (api: Client, text: string): Promise<Result> => {
+    const undo = await replaceEntry(api, entry, parseEntry(text, entry));
+    if (undo === undefined) return refused("someone else changed this entry");
     setDraft(id, undefined);
-    sayChanged(`Saved ${path}`, undo);
-    return true;
+    return done(`Saved ${path}`, () => undo().then(() => done("")));
   };
   const remove = async (): Promise<void> => {
     const undo = await replaceEntry(client.peek(), entry, undefined);
@@ -210,17 +207,42 @@ function Entry(props: EntryProps) {
       ))}
       {isShown && <TextView text={showsKeys ? entry.fullText : entry.text()} />}
       {draft !== undefined && (
-        <LazyTextEditor
+        <EntryEditor
           id={id}
-          noun="entry"
           name={path}
           draft={draft}
           needs={[ruleOf(props, "write")]}
           current={entry}
           write={write}
-          conceal={hideNewKeys}
         />
       )}
     </>
+  );
+}
+
+interface EntryEditorProps {
+  readonly id: string;
+  readonly name: string;
+  readonly draft: Draft;
+  readonly needs: readonly WriteNeed[];
+  readonly current: Version | undefined;
+  readonly write: (api: Client, text: string) => Promise<Result>;
+}
+
+function EntryEditor({ id, name, draft, needs, current, write }: EntryEditorProps) {
+  const save = useAction("save-config-entry", {
+    target: id,
+    job: `save ${name}`,
+    needs,
+    run: (api) => write(api, draft.text),
+  });
+  return (
+    <LazyTextEditor
+      {...{ name, current, save }}
+      noun="entry"
+      edit={draft}
+      setEdit={(edit) => setDraft(id, edit)}
+      conceal={hideNewKeys}
+    />
   );
 }

@@ -1,14 +1,13 @@
 /** Decodes values. The first page needs this, but not the formats of editor/kv-value.ts. */
 
 /**
- * Decodes a value as text for the editor. Returns undefined for bytes that an editor would change:
- * no valid UTF-8, or control characters.
+ * Decodes a value as text, including its byte order mark. Returns undefined for a binary value: one
+ * that is not valid UTF-8, or has control characters.
  */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-    // An editor also replaces carriage returns.
-    return /[\0-\x08\x0b-\x1f\x7f]/.test(text) ? undefined : text;
+    return /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/.test(text) ? undefined : text;
   } catch {
     return undefined;
   }

@@ -2,8 +2,9 @@
 import type { KvEntry } from "@rollcall/client";
 import { countOf } from "../components/count-of.ts";
 import { DiffView } from "../editor/diff-view.tsx";
-import { TextView } from "../editor/text-view.tsx";
-import { formatOf, hexLines } from "../editor/kv-value.ts";
+import { HexView, TextView } from "../editor/text-view.tsx";
+import { formatOf } from "../editor/kv-value.ts";
+import { visibleText } from "../editor/line-ends.ts";
 import { textOf } from "./value-text.ts";
 import { Masked } from "./masked.tsx";
 
@@ -13,13 +14,7 @@ export function ValueView({ entry: { Key, Value } }: { readonly entry: KvEntry }
   const text = textOf(Value);
   return (
     <Masked name={Key} texts={[new TextDecoder().decode(Value)]}>
-      {text === undefined ? (
-        <pre class="value hex" tabIndex={0}>
-          {hexLines(Value).join("\n")}
-        </pre>
-      ) : (
-        <TextView text={text} />
-      )}
+      {text === undefined ? <HexView bytes={Value} /> : <TextView text={text} />}
     </Masked>
   );
 }
@@ -30,7 +25,8 @@ export function ValuePreview({ entry: { Key, Value } }: { readonly entry: KvEntr
   if (text === "") return <span class="tag">Empty</span>;
 
   const format = formatOf(text, Key);
-  const lines = format === "JSON" ? [text.replace(/\s+/g, " ")] : text.trim().split("\n");
+  const lines =
+    format === "JSON" ? [text.replace(/\s+/g, " ")] : visibleText(text).trim().split("\n");
   const [first = ""] = lines;
   const tag = [format !== "text" && format, lines.length > 1 && `${lines.length} lines`]
     .filter(Boolean)

@@ -6,7 +6,7 @@ set -euo pipefail
 missing=()
 # PROGRAM, or PROGRAM:PACKAGE
 rows=(age chromium curl dig:bind9-dnsutils ip:iproute2 iptables jq openssl perl pip:python3-pip ps:procps unshare:util-linux zsh)
-[ "${1:-}" = --gate ] || rows+=(busybox strace systemd-notify:systemd)
+[ "${1:-}" = --gate ] || rows+=(busybox firefox-esr strace systemd-notify:systemd)
 [ "${FULL_SIZE:-}" != 1 ] || rows+=(debootstrap gpg:gnupg gpgv qemu-system-x86_64:qemu-system-x86 rpmbuild:rpm wine)
 for row in "${rows[@]}"; do
   command -v "${row%:*}" >/dev/null || missing+=("${row#*:}")

@@ -40,7 +40,7 @@ function outputOf(command: string, ...args: readonly string[]): string | undefin
 
 /** Tags that need the program of their name in `PATH`. */
 const COMMANDS = `
-  age apt-get busybox caddy cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio go gunicorn haproxy helm ip iptables jq
+  age apt-get busybox caddy cc celery chromium cni-plugins consul-template coredns curl debootstrap dig dnsmasq docker-compose dpkg-deb envconsul etcd fabio firefox-esr go gunicorn haproxy helm ip iptables jq
   libfaketime minio mvn nginx node-consul nomad openssl patroni perl pkill postgres prometheus promtool psql python-consul python3 redis-cli redis-server rpmbuild
   serf systemd-notify terraform-provider-consul tofu traefik unbound vault zsh`
   .trim()

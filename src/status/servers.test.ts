@@ -11,7 +11,8 @@ const health = (states: readonly boolean[], FailureTolerance: number): OperatorH
 test.each([
   [[true, true, true], 1, "3 servers, tolerates 1 failure"],
   [[true], 0, "1 server, tolerates no failures"],
-  [[true, false, true], 0, "1 of 3 servers is unhealthy"],
+  [[true, false, true], 0, "3 servers, 1 unhealthy, tolerates no failures"],
+  [[true, false, true, true, true], 1, "5 servers, 1 unhealthy, tolerates 1 failure"],
 ])("%j with tolerance %i: %s", (states, tolerance, expected) => {
   expect(serversTitle(health(states, tolerance))).toBe(expected);
 });

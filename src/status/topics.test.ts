@@ -211,6 +211,16 @@ test("a problem of a service also has a text without the output of its check", (
 
 const server = (Status: number) => member(Status, { role: "consul", dc: "dc1" });
 
+test.for([
+  ["Servers", [{ Name: "a", Address: "10.0.0.9:8300", SerfStatus: "failed" }], "servers/a"],
+  ["Members", [], "members/a"],
+] as const)("Members warns of a failed server, which only %s lists", ([, Servers, id]) => {
+  const { topics } = judge({ ...server(4), health: fact({ Servers, FailureTolerance: 1 }) });
+  expect(topics.find(({ Name }) => Name === "Members")?.Status).toBe("warning");
+  const ids = topics.flatMap(({ Problems }) => Problems.map(({ ID }) => ID));
+  expect(ids.filter((one) => one.endsWith("/a"))).toEqual([id]);
+});
+
 const senders = (...all: Partial<ServerReport>[]) => ({
   reports: fact({
     Servers: all.map((own, at) => ({

@@ -83,7 +83,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
   await pass(30);
   const atRisk = await runStatus(client);
   expect(atRisk.text).toContain(
-    `critical  1 of 3 servers is unhealthy\n  - ${first.name} is unreachable`,
+    `critical  3 servers, 1 unhealthy, tolerates no failures\n  - ${first.name} is unreachable`,
   );
   expect(atRisk.exitCode).toBe(2);
 
@@ -101,7 +101,7 @@ test("follows a cluster from health to the loss of all servers", { tags: "ci" },
         See docs/runbooks/servers.md#a-server-has-failed
       - s3 is behind: it has no leader
         See docs/runbooks/server-conditions.md#a-server-is-behind
-    Members       ok        2 alive, 2 failed
+    Members       warning   2 alive, 2 failed
     Services      unknown   2 services need attention
       - Without a leader, the current state is unknown
         See docs/operate/status.md#a-topic-is-unknown

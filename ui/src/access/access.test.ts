@@ -78,3 +78,23 @@ test("answers who may do what, with the reason", () => {
   expect(answerTitle(ofToken, allowed)).toBe("Yes, this token can write operator");
   expect(answerReason(allowed)).toBe('The ops policy has the matching rule: `operator = "write"`.');
 });
+
+test.for([
+  ["dc1 dc2", ["dc1", "dc2"]],
+  [" dc1, dc2,\tdc3 ,", ["dc1", "dc2", "dc3"]],
+] as const)("reads %j as a list of datacenters", ([text, Datacenters]) => {
+  const draft = { ...draftOfRecord({}), datacenters: text, services: `web:${text}` };
+  expect(fieldsOfDraft("policies", draft)).toMatchObject({ Datacenters });
+  expect(fieldsOfDraft("roles", draft)).toMatchObject({ ServiceIdentities: [{ Datacenters }] });
+});
+
+test("a node identity with two datacenters becomes one identity for each", () => {
+  const draft = { ...draftOfRecord({}), nodes: "n1:dc1,dc2" };
+  expect(fieldsOfDraft("tokens", draft)).toMatchObject({
+    NodeIdentities: [
+      { NodeName: "n1", Datacenter: "dc1" },
+      { NodeName: "n1", Datacenter: "dc2" },
+    ],
+  });
+  expect(draftText("tokens", draft)).toBe("Node identities:\n  n1:dc1\n  n1:dc2");
+});

@@ -188,7 +188,8 @@ export class MeshReplicator implements Disposable {
     /** When the copy became incomplete; undefined while it is complete. */
     let behindSince: number | undefined = clock.now();
     this.#states.push(() => {
-      const Lag = Math.round((clock.now() - (behindSince ?? clock.now())) * MILLISECOND);
+      const lagMs = behindSince === undefined ? 0 : clock.now() - behindSince;
+      const Lag = Math.round(lagMs * MILLISECOND);
       return { Type, Prefix: "", From, Writable: false, ...state, Lag };
     });
 

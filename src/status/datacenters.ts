@@ -138,8 +138,11 @@ const timeText = (wallMs: number): string =>
 
 const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
-/** Parses a Go duration such as `1h2m3.4s`. Units below a millisecond count as 0. */
-const durationMsOf = (duration: string): number =>
+/**
+ * Parses a Go duration such as `1h2m3.4s`. Units below a millisecond count as 0, and so does the
+ * lag of a few negative nanoseconds that Rollcall 3.0 reports for a complete copy.
+ */
+export const durationMsOf = (duration: string): number =>
   [...duration.matchAll(/([\d.]+)([^\d.]+)/g)].reduce(
     (sum, [, count, unit = ""]) => sum + Number(count) * (UNIT_MS[unit] ?? 0),
     0,

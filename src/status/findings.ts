@@ -47,6 +47,8 @@ export type Outcome =
 export interface Findings {
   readonly Summary: string;
   readonly Problems: readonly Problem[];
+  /** Whether the summary counts a failure, which another topic lists. The topic then is not ok. */
+  readonly isDegraded?: boolean;
   /** Whether people need not see the topic, because another topic already names the cause. */
   readonly isOmitted?: boolean;
   /**

@@ -9,7 +9,7 @@ const agent = (Name: string, build: string, role = "node", Status = ALIVE) => ({
   Tags: { role, build },
 });
 const judge = (...value: object[]) =>
-  judgeMembers({ members: { value }, catalog: { value: {} } } as unknown as Facts);
+  judgeMembers({ members: { value }, catalog: { value: {} }, health: {} } as unknown as Facts);
 
 test("names the client agents that are older than Consul 1.16, without a warning", () => {
   const old = [agent("c", "1.15.10+ent:abc"), agent("a", "1.8.7:"), agent("b", "0.9.4:")];

@@ -93,7 +93,7 @@ function oldClientsNote(members: readonly Member[]): string {
   return noteOf("older than Consul 1.16", old.map(({ Name }) => Name).toSorted());
 }
 
-export function judgeMembers({ members, catalog }: Facts): Findings {
+export function judgeMembers({ members, catalog, health }: Facts): Findings {
   if (members.error !== undefined) return unread("members", members);
   const faults = faultsOf(members);
   const reported = Object.entries(FAULT_RUNBOOKS).flatMap(([kind, runbook]) => {
@@ -111,17 +111,21 @@ export function judgeMembers({ members, catalog }: Facts): Findings {
   });
   const failed = members.value.filter(({ Status }) => Status === FAILED);
   const aliveCount = members.value.filter(({ Status }) => Status === ALIVE).length;
+  // The topic `Servers` lists a failed server, unless the Raft configuration no longer has it.
+  const isListedServer = ({ Name, Tags }: Member): boolean =>
+    Tags?.["role"] === "consul" &&
+    (health.value?.Servers?.some((server) => server.Name === Name) ?? true);
   const runbook = "docs/runbooks/servers.md#a-client-agent-has-failed";
   const notes = maintenanceNote(catalog) + oldClientsNote(members.value);
   return {
     Summary: `${aliveCount} alive, ${failed.length} failed${notes}`,
+    isDegraded: failed.length > 0,
     Problems: [
       ...(members.isPartial ? [unknown("members:hidden", hiddenText(members), ["node:read"])] : []),
       ...reported,
       ...(catalog.value === undefined ? [] : judgeEmptyNodes(catalog.value)),
-      // Omit failed servers, because the topic about the servers lists them.
       ...failed
-        .filter(({ Tags }) => Tags?.["role"] !== "consul")
+        .filter((member) => !isListedServer(member))
         .map(({ Name, Addr }) =>
           problem(`members/${Name}`, "warning", `${Name} (${Addr}) is unreachable`, runbook),
         ),

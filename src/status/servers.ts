@@ -6,15 +6,13 @@ export const NO_SERVER = "This agent cannot reach any server";
 
 const count = (n: number): string => (n === 1 ? "1 server" : `${n} servers`);
 
-/** Returns the summary, such as `3 servers, tolerates 1 failure`. */
+/** Returns the summary, such as `5 servers, 1 unhealthy, tolerates 1 failure`. */
 export function serversTitle({ Servers, FailureTolerance }: OperatorHealthReply): string {
   const all = Servers ?? [];
   const unhealthy = all.filter(({ Healthy }) => !Healthy).length;
-  if (unhealthy > 0) {
-    return `${unhealthy} of ${count(all.length)} ${unhealthy === 1 ? "is" : "are"} unhealthy`;
-  }
+  const note = unhealthy > 0 ? `, ${unhealthy} unhealthy` : "";
   const failures = FailureTolerance === 1 ? "1 failure" : `${FailureTolerance || "no"} failures`;
-  return `${count(all.length)}, tolerates ${failures}`;
+  return `${count(all.length)}${note}, tolerates ${failures}`;
 }
 
 const ALIVE = 1;

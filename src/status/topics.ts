@@ -29,7 +29,7 @@ import { judgeTokens } from "./tokens-topic.ts";
 
 export interface Topic {
   readonly Name: string;
-  /** The worst level of the problems. */
+  /** The worst level of the problems, and at least `warning` if the summary counts a failure. */
   readonly Status: Level;
   /** Whether the topic may have more problems than the facts show, also if it is `critical`. */
   readonly IsUnknown: boolean;
@@ -98,9 +98,9 @@ export function judgeCluster(
   return { topics: shown.map(({ topic }) => topic), outcomeOf };
 }
 
-const topicOf = (Name: string, { Summary, Problems }: Findings): Topic => ({
+const topicOf = (Name: string, { Summary, Problems, isDegraded }: Findings): Topic => ({
   Name,
-  Status: worstLevel(Problems),
+  Status: worstLevel([...Problems, { Status: isDegraded ? "warning" : "ok" }]),
   IsUnknown: Problems.some(({ Status }) => Status === "unknown"),
   Summary,
   Problems: LEVELS.flatMap((level) => Problems.filter(({ Status }) => Status === level)),

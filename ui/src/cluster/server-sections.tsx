@@ -1,6 +1,6 @@
 /** The side cards of the Cluster page: migration from Consul, storage, backups and replication. */
 import type { BackupStatus, Member } from "@rollcall/client";
-import { backupVerdict, quotaVerdict, replicationVerdict } from "../../../src/status/index.ts";
+import { backupVerdict, durationMsOf, quotaVerdict, replicationVerdict, type Topic } from "../../../src/status/index.ts";
 import { clusterStatus, ICONS } from "../api/cluster-status.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
@@ -9,6 +9,7 @@ import { Command, PartialNote } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { Card } from "../components/card.tsx";
 import { manualHref } from "../components/first-step.tsx";
+import { duration } from "../components/time.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 
@@ -56,28 +57,36 @@ function Bar({ share, class: name = "" }: { readonly share: number; readonly cla
 }
 
 export function Backups({ status }: { readonly status: BackupStatus | null | undefined }) {
+  const topic = clusterStatus.value?.topics.find(({ Name }) => Name === "Backups");
   return (
     <Card title="Backups">
-      {status ? (
-        <BackupState status={status} />
-      ) : (
-        <div class="pad">
-          <p>No backups are scheduled.</p>
-          <small>
-            <a href={manualHref("docs/operate/backups.md")} target="_blank">
-              Set up backups
-            </a>
-          </small>
-        </div>
-      )}
+      {status ? <BackupState status={status} topic={topic} /> : <NoBackups topic={topic} />}
     </Card>
   );
 }
 
-function BackupState({ status }: { readonly status: BackupStatus }) {
+type BackupsProps = Readonly<{ topic: Topic | undefined }>;
+
+/** Repeats the verdict of the Status card, which knows whether the data needs backups. */
+function NoBackups({ topic }: BackupsProps) {
+  const [problem] = topic?.Problems ?? [];
+  return (
+    <div class="pad">
+      <p>{problem?.Text ?? topic?.Summary ?? "Checking…"}</p>
+      {problem?.ID === "backups:none" && (
+        <small>
+          <a href={manualHref(problem.Runbook)} target="_blank">
+            Set up backups
+          </a>
+        </small>
+      )}
+    </div>
+  );
+}
+
+function BackupState({ status, topic }: BackupsProps & { readonly status: BackupStatus }) {
   const { Newest, LastError, Location } = status;
   const { text } = backupVerdict(status);
-  const topic = clusterStatus.value?.topics.find(({ Name }) => Name === "Backups");
   return (
     <div class="pad">
       <p class="inline">
@@ -144,7 +153,7 @@ export function Replication({ dc }: { readonly dc: string }) {
               )}
             </b>
             <small>
-              from {From}, lag {Lag}
+              from {From}, lag {duration(durationMsOf(Lag))}
             </small>
           </div>
           {LastError !== "" && <small>Last error: {LastError}</small>}

@@ -6,6 +6,7 @@ import {
   draftText,
   fieldsOfDraft,
   grantsText,
+  listFault,
   managersTitle,
 } from "./access.ts";
 
@@ -97,4 +98,14 @@ test("a node identity with two datacenters becomes one identity for each", () =>
     ],
   });
   expect(draftText("tokens", draft)).toBe("Node identities:\n  n1:dc1\n  n1:dc2");
+});
+
+test.for([
+  [{ nodes: "n1" }, "the n1 node identity needs a datacenter"],
+  [{ nodes: "n1:dc1:dc2" }, `"dc1:dc2" can't be a datacenter`],
+  [{ services: "web:DC1" }, `"DC1" can't be a datacenter`],
+  [{ datacenters: "dc1;dc2" }, `"dc1;dc2" can't be a datacenter`],
+] as const)("refuses the list %j", ([fields, fault]) => {
+  expect(listFault(draftOfRecord(token))).toBe("");
+  expect(listFault({ ...draftOfRecord(token), ...fields })).toContain(fault);
 });

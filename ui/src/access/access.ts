@@ -137,52 +137,82 @@ export function draftOfRecord(record: AccessRecord): AccessDraft {
   };
 }
 
-const itemsOf = (text: string, separator: string): readonly string[] =>
+const linesOf = (text: string): readonly string[] =>
   text
-    .split(separator)
+    .split("\n")
     .map((item) => item.trim())
     .filter((item) => item !== "");
-const linksOf = (text: string) => itemsOf(text, "\n").map((Name) => ({ Name }));
-/** Splits a service identity such as `web:dc1,dc2` into its name and its datacenters. */
-function identityOf(text: string): readonly [name: string, datacenters: readonly string[]] {
-  const [name = "", datacenters = ""] = text.split(":");
-  return [name, itemsOf(datacenters, ",")];
+const linksOf = (text: string) => linesOf(text).map((Name) => ({ Name }));
+/** Splits a list at commas and spaces, which no datacenter has in its name. */
+const datacentersOf = (text: string): readonly string[] => text.match(/[^\s,]+/g) ?? [];
+
+/** Splits each line, such as `web:dc1,dc2`, into its name and its datacenters. */
+const identitiesOf = (text: string) =>
+  linesOf(text).map((line) => {
+    const [name = "", ...rest] = line.split(":");
+    return { name: name.trim(), datacenters: datacentersOf(rest.join(":")) };
+  });
+const servicesOf = (text: string): readonly ACLServiceIdentity[] =>
+  identitiesOf(text).map(({ name, datacenters }) => ({
+    ServiceName: name,
+    Datacenters: datacenters,
+  }));
+/** A node identity has one datacenter, so a line with several stands for several identities. */
+const nodesOf = (text: string): readonly ACLNodeIdentity[] =>
+  identitiesOf(text).flatMap(({ name, datacenters }) =>
+    datacenters.map((Datacenter) => ({ NodeName: name, Datacenter })),
+  );
+
+/** Returns why the lists of a draft cannot work, or "". The servers would store some of them. */
+export function listFault({ datacenters, services, nodes }: AccessDraft): string {
+  const alone = identitiesOf(nodes).find((node) => node.datacenters.length === 0);
+  if (alone !== undefined) {
+    return `the ${alone.name} node identity needs a datacenter, as in ${alone.name}:dc1.`;
+  }
+  const invalid = identitiesOf(`${services}\n${nodes}`)
+    .flatMap((identity) => identity.datacenters)
+    .concat(datacentersOf(datacenters))
+    .find((name) => !/^[a-z\d_-]+$/.test(name));
+  return invalid === undefined
+    ? ""
+    : `"${invalid}" can't be a datacenter. Use lowercase letters, digits, dashes and underscores.`;
 }
 
-/** Returns the fields of the API that the kind has. Hidden secrets come from `stored`. */
-export function fieldsOfDraft(kind: AccessKind, draft: AccessDraft, stored: AccessRecord = {}) {
+/**
+ * Returns the fields of the API that differ from `stored`. The others are left out, because their
+ * text may not have all of their bytes. Hidden secrets come from `stored`.
+ *
+ * @param stored undefined for a new record, which gets all fields of its kind
+ */
+export function fieldsOfDraft(kind: AccessKind, draft: AccessDraft, stored?: AccessRecord) {
   const all = {
     name: { Name: draft.name.trim() },
     description: { Description: draft.description.trim() },
     policies: { Policies: linksOf(draft.policies) },
     roles: { Roles: linksOf(draft.roles) },
-    services: {
-      ServiceIdentities: itemsOf(draft.services, "\n").map((text) => {
-        const [ServiceName, Datacenters] = identityOf(text);
-        return { ServiceName, Datacenters };
-      }),
-    },
-    nodes: {
-      NodeIdentities: itemsOf(draft.nodes, "\n").map((text) => {
-        const [NodeName, [Datacenter = ""]] = identityOf(text);
-        return { NodeName, Datacenter };
-      }),
-    },
-    datacenters: { Datacenters: itemsOf(draft.datacenters, ",") },
+    services: { ServiceIdentities: servicesOf(draft.services) },
+    nodes: { NodeIdentities: nodesOf(draft.nodes) },
+    datacenters: { Datacenters: datacentersOf(draft.datacenters) },
     rules: { Rules: draft.rules },
     type: { Type: draft.type },
     displayName: { DisplayName: draft.displayName.trim() },
     lifetime: { MaxTokenTTL: draft.lifetime.trim() || undefined },
     locality: { TokenLocality: draft.locality },
-    config: { Config: parseConfig(draft.config, stored.Config ?? {}) },
+    config: { Config: parseConfig(draft.config, stored?.Config ?? {}) },
   };
-  return Object.assign({}, ...FIELDS_OF[kind].map((field) => all[field])) as Partial<
-    (typeof all)["name"] & (typeof all)["policies"]
-  >;
+  const before = stored && draftOfRecord(stored);
+  const changed = FIELDS_OF[kind].filter((field) => draft[field] !== before?.[field]);
+  return Object.assign({}, ...changed.map((field) => all[field])) as AccessRecord;
 }
 
-/** Returns the edited record as text, for a diff. */
-export function draftText(kind: AccessKind, draft: AccessDraft): string {
+/** Returns the edited record as text, for a diff. Its lists appear as they will be stored. */
+export function draftText(kind: AccessKind, typed: AccessDraft): string {
+  const draft = {
+    ...typed,
+    services: servicesOf(typed.services).map(serviceText).join("\n"),
+    nodes: nodesOf(typed.nodes).map(nodeText).join("\n"),
+    datacenters: datacentersOf(typed.datacenters).join(","),
+  };
   return FIELDS_OF[kind]
     .filter((field) => draft[field].trim() !== "")
     .map((field) => {

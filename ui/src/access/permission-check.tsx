@@ -17,19 +17,21 @@ import {
 import { tokenName } from "./token-name.ts";
 import { DependentList } from "./dependent-list.tsx";
 
-export function PermissionCheck({ dc, tokens }: Omit<QuestionProps, "question">) {
+export function PermissionCheck({ dc, tokens }: Pick<QuestionProps, "dc" | "tokens">) {
   const question = questionOfUrl();
   const isAsked = queryValue("resource") !== "";
+  const [checkCount, setCheckCount] = useState(0);
+  const key = JSON.stringify([isAsked, question, checkCount]);
   const { value, error } = useLoaded(
-    async () => (isAsked ? { question, ...(await ask(question)) } : undefined),
-    JSON.stringify([isAsked, question]),
+    async () => (isAsked ? { key, answers: await ask(question) } : undefined),
+    key,
   );
 
   return (
     <>
-      <Question dc={dc} question={question} tokens={tokens} />
+      <Question {...{ dc, question, tokens }} onAsk={() => setCheckCount(checkCount + 1)} />
       {error !== undefined && <p class="finding">The check failed: {error.message}</p>}
-      {value !== undefined && <Answer {...value} />}
+      {value?.key === key && <Answer question={question} {...value.answers} />}
     </>
   );
 }
@@ -61,9 +63,10 @@ interface QuestionProps {
   readonly dc: string;
   readonly question: AccessQuestion;
   readonly tokens: readonly ACLTokenListStub[];
+  readonly onAsk: () => void;
 }
 
-function Question({ dc, question, tokens }: QuestionProps) {
+function Question({ dc, question, tokens, onAsk }: QuestionProps) {
   const { accessor, access } = question;
   const [resource, setResource] = useState(question.resource);
 
@@ -72,6 +75,7 @@ function Question({ dc, question, tokens }: QuestionProps) {
     const fields = new FormData(event.target as HTMLFormElement);
     const search = Object.fromEntries([...fields].filter(([, value]) => value !== ""));
     open(hrefOf({ name: "access", dc, section: "check" }, search as Record<string, string>));
+    onAsk();
   };
 
   return (

@@ -204,16 +204,14 @@ test("names the binding rules of all datacenters before a role is renamed or del
   expect(faults).toEqual([]);
 });
 
-test("warns before you delete your own token, and only then", async () => {
+test("says that a token is your own, and doesn't offer to delete it", async () => {
   const own = await send("PUT acl/token", { Description: "mine", Policies: MANAGEMENT });
   for (const token of [own.SecretID, "root"]) {
     await using opened = await visit(`dc1/acls/tokens/${own.AccessorID}`, token);
-    await click(opened.page, "Delete…");
-    await opened.page.getByLabel("To confirm").fill("mine");
-    const dialog = opened.page.getByRole("dialog");
-    await dialog.getByRole("button", { name: "Delete", disabled: false }).waitFor();
-    const isWarned = (await dialog.innerText()).includes("You're logged in with this token.");
-    expect(isWarned).toBe(token !== "root");
+    const { page } = opened;
+    const isOwn = token !== "root";
+    expect(await page.getByRole("button", { name: "Delete…" }).isDisabled()).toBe(isOwn);
+    expect(await page.getByText("You're logged in with this token").isVisible()).toBe(isOwn);
   }
 });
 

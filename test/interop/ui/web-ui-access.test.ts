@@ -100,7 +100,7 @@ test("creates an auth method and a binding rule that a login then uses, and dele
   await dialog.getByLabel("Selector").fill("value.team ==");
   await dialog.getByLabel("Name").fill("on-call");
   await click(page, "Save");
-  await dialog.getByText(/^Not saved: .*Selector/).waitFor();
+  await dialog.getByText(/^Couldn't save the binding rule: .*Selector/).waitFor();
   await dialog.getByLabel("Selector").fill('value.team == "ops"');
   await dialog.getByText("No such role exists").waitFor();
   expect(await faultsOfLooks(opened, "binding-rule")).toEqual([]);

@@ -17,6 +17,7 @@ import { PageHeader } from "../components/page-header.tsx";
 import { CardFailure, Command, Empty, Loading } from "../components/states.tsx";
 import { Tabs } from "../components/tabs.tsx";
 import { AccessList, type AccessLists } from "./access-list.tsx";
+import { readOwnToken } from "./access-requests.ts";
 import { ACCESS_KINDS, grantsText, managersTitle, PURPOSES, SINGULAR } from "./access.ts";
 import { tokenName } from "./token-name.ts";
 import { PermissionCheck } from "./permission-check.tsx";
@@ -85,7 +86,7 @@ function AccessTabs({ page }: { readonly page: Extract<Page, { name: "access" }>
   const [loads, setLoads] = useState(0);
   const { value: lists, error } = useLoaded(readLists, String(loads));
   const { value: own } = useLoaded(
-    async () => (token.peek() === "" ? undefined : client.peek().acl.token.self()),
+    () => readOwnToken(client.peek(), token.peek()),
     String(loads),
   );
   const mayWrite = useAllowed("acl", "", "write");

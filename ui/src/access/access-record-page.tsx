@@ -1,28 +1,25 @@
 /** The page of a token, policy, role or auth method: its form, and where it is used. */
-import { Copy, Eye, EyeOff } from "lucide-static";
+import { Eye, EyeOff } from "lucide-static";
 import { useState } from "preact/hooks";
-import { isAclNotFound } from "../api/errors.ts";
-import { client, writeObstacle } from "../api/connection.ts";
+import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
-import { hrefOf, open } from "../navigation/location.ts";
+import { token } from "../api/token.ts";
 import type { AccessKind, Page } from "../navigation/routes.ts";
 import { Card } from "../components/card.tsx";
-import { ConfirmButton } from "../components/confirm-button.tsx";
 import { CopyButton } from "../components/copy-button.tsx";
+import { Findings } from "../components/findings.tsx";
 import { Icon } from "../components/icon.tsx";
-import { say, sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Failure, Loading, Notice } from "../components/states.tsx";
 import { MASK } from "../values/secrets.ts";
-import { useUsage } from "../usage/read-usage.ts";
-import { DEFAULT_PERIOD } from "../usage/usage.ts";
-import { RecentUsers, UsedBy } from "../usage/used-by.tsx";
-import { readDependents, REQUESTS, type Dependent } from "./access-requests.ts";
+import { UsedBy } from "../usage/used-by.tsx";
+import { readDependents, readOwnToken, readRecord } from "./access-requests.ts";
 import {
   ACCESS_KINDS,
   AUTH_TYPES,
   grantsText,
+  nameOf,
   PURPOSES,
   SINGULAR,
   untilText,
@@ -31,45 +28,42 @@ import {
 import { isBuiltIn } from "./built-in.ts";
 import { BindingRules } from "./binding-rules.tsx";
 import { DependentList } from "./dependent-list.tsx";
+import { CloneButton, DeleteButton } from "./record-actions.tsx";
 import { RecordForm } from "./record-form.tsx";
 
 type RecordPage = Extract<Page, { name: "access-record" }>;
 
-const nameOf = ({ Name, Description, AccessorID = "" }: AccessRecord): string =>
-  Name || Description || AccessorID;
+const NEW_RECORD: AccessRecord = {};
 
-async function readRecord({
-  kind,
-  id,
-}: RecordPage): Promise<
-  Readonly<{ record: AccessRecord | undefined; dependents: readonly Dependent[] }>
-> {
-  if (id === "") return { record: {}, dependents: [] };
+async function readPage(page: RecordPage) {
+  if (page.id === "") return { record: NEW_RECORD, dependents: [], ownId: "" };
   const api = client.peek();
-  const record = await REQUESTS[kind].read(api, id);
-  return { record, dependents: record ? await readDependents(api, kind, id) : [] };
+  const [record, own] = await Promise.all([readRecord(api, page), readOwnToken(api, token.peek())]);
+  const dependents = record ? await readDependents(api, page.kind, page.id) : [];
+  return { record, dependents, ownId: own?.AccessorID ?? "" };
 }
 
 export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
   const { dc, kind, id } = page;
   const noun = SINGULAR[kind];
-  const [loadCount, setLoadCount] = useState(0);
-  const { value, error } = useLoaded(() => readRecord(page), String(loadCount));
+  const { value, error } = useLoaded(() => readPage(page), id);
+  const [newer, show] = useState<AccessRecord>();
   const mayWrite = useAllowed("acl", "", "write");
 
-  if (value === undefined && error === undefined) return <Loading title={ACCESS_KINDS[kind]} />;
-  if (error !== undefined && !isAclNotFound(error)) {
+  if (error !== undefined) {
     return <Failure title={`Can't load this ${noun}`} error={error} needs="`acl:read`" />;
   }
-  if (value?.record === undefined) {
+  if (value === undefined) return <Loading title={ACCESS_KINDS[kind]} />;
+  if (value.record === undefined) {
     return (
       <Notice title={`This ${noun} does not exist`} text="It was deleted, or the link is wrong." />
     );
   }
 
-  const { record, dependents } = value;
+  const { dependents, ownId } = value;
+  const record = newer ?? value.record;
+  const opened = { dc, kind, id, record, show };
   const exists = id !== "";
-  const name = nameOf(record);
   const obstacle =
     kind === "policies" && isBuiltIn(id)
       ? "This built-in policy can't be changed."
@@ -77,27 +71,22 @@ export function AccessRecordPage({ page }: { readonly page: RecordPage }) {
         ? ""
         : "To make changes, your token needs acl:write.";
 
-  const onSaved = (written: AccessRecord): void => {
-    sayChanged(`Saved ${noun} ${nameOf(written)}`);
-    if (exists) setLoadCount(loadCount + 1);
-    else open(hrefOf({ ...page, id: written.AccessorID ?? written.ID ?? nameOf(written) }));
-  };
-
   return (
     <>
       <PageHeader
-        title={exists ? name : `New ${noun}`}
+        title={exists ? nameOf(record) : `New ${noun}`}
         detail={exists ? detailOf(kind, record) : PURPOSES[kind]}
       >
-        {exists && mayWrite && kind === "tokens" && <CloneButton {...{ dc, id, name }} />}
-        {exists && mayWrite && !isBuiltIn(id) && (
-          <DeleteButton {...{ dc, kind, id, name, dependents }} />
-        )}
+        {exists && mayWrite && kind === "tokens" && <CloneButton {...opened} />}
+        {exists && mayWrite && !isBuiltIn(id) && <DeleteButton {...opened} ownId={ownId} />}
       </PageHeader>
       <div class="with-aside access-record">
         <div class="stack">
+          {exists && mayWrite && id === ownId && (
+            <Findings texts={["You're logged in with this token, so you can't delete it."]} />
+          )}
           {exists && kind === "auth-methods" && <BindingRules method={id} mayWrite={mayWrite} />}
-          <RecordForm key={record.ModifyIndex} {...{ kind, id, record, obstacle, onSaved }} />
+          <RecordForm {...{ opened, ownId, obstacle }} />
         </div>
         {exists &&
           (kind === "tokens" ? (
@@ -178,72 +167,5 @@ function TokenIds({
         </div>
       </dl>
     </Card>
-  );
-}
-
-interface RecordName {
-  readonly dc: string;
-  readonly id: string;
-  readonly name: string;
-}
-
-function CloneButton({ dc, id, name }: RecordName) {
-  const clone = async (): Promise<void> => {
-    try {
-      const { AccessorID } = await client.peek().acl.token.clone(id, `Copy of ${name}`);
-      sayChanged(`Created a copy of ${name}`);
-      open(hrefOf({ name: "access-record", dc, kind: "tokens", id: AccessorID }));
-    } catch (error) {
-      say(`Not copied: ${(error as Error).message}`, { isError: true });
-    }
-  };
-  return (
-    <button
-      type="button"
-      disabled={writeObstacle.value !== ""}
-      title={writeObstacle.value}
-      onClick={() => void clone()}
-    >
-      <Icon of={Copy} /> Duplicate
-    </button>
-  );
-}
-
-const CONSEQUENCES: Readonly<Record<AccessKind, string>> = {
-  tokens: "Apps that use it lose access immediately. This cannot be undone.",
-  policies: "Tokens and roles with this policy lose its permissions immediately.",
-  roles: "Tokens with this role lose its permissions immediately.",
-  "auth-methods":
-    "This also deletes its binding rules and every token it issued. It cannot be undone.",
-};
-
-interface DeleteProps extends RecordName {
-  readonly kind: AccessKind;
-  readonly dependents: readonly Dependent[];
-}
-
-function DeleteButton({ dc, kind, id, name, dependents }: DeleteProps) {
-  const [isOpen, setOpen] = useState(false);
-  const record = { question: kind === "tokens" ? "token" : "policy", name: id } as const;
-  const showsUsers = isOpen && (kind === "tokens" || kind === "policies");
-  const usage = useUsage(showsUsers ? { ...record, period: DEFAULT_PERIOD } : undefined);
-  const remove = async (): Promise<void> => {
-    await REQUESTS[kind].remove(client.peek(), id);
-    sayChanged(`Deleted ${SINGULAR[kind]} ${name}`);
-    open(hrefOf({ name: "access", dc, section: kind }));
-  };
-  return (
-    <ConfirmButton
-      action="Delete"
-      object={name}
-      asksName
-      isLoading={showsUsers && usage === undefined}
-      onToggle={setOpen}
-      run={remove}
-    >
-      <p>{CONSEQUENCES[kind]}</p>
-      {kind !== "tokens" && <DependentList title="Affected" dependents={dependents} />}
-      {showsUsers && <RecentUsers {...record} usage={usage} />}
-    </ConfirmButton>
   );
 }

@@ -1,10 +1,11 @@
 import { ApiError, type Client } from "@rollcall/client";
 import { expect, test } from "vitest";
 import type { AccessRecord } from "./access.ts";
-import { saveRecord } from "./access-requests.ts";
+import { deleteRecord, saveRecord } from "./access-requests.ts";
 
 const REPLICA = { Name: "p", Hash: "same", ModifyIndex: 7 };
 const NEEDS_PRIMARY = 'Check-and-set needs the primary datacenter "dc1": read and write there';
+const OPENED = { dc: "dc2", kind: "policies", id: "id", record: REPLICA, show() {} } as const;
 
 /** Edits a policy in a secondary datacenter, and returns the writes that were applied. */
 async function editReplica(original: AccessRecord): Promise<readonly object[]> {
@@ -19,7 +20,7 @@ async function editReplica(original: AccessRecord): Promise<readonly object[]> {
     },
   };
   const api = { acl: { policy } } as unknown as Client;
-  await saveRecord(api, { kind: "policies", id: "id", opened: REPLICA, change: (one) => one });
+  await saveRecord(api, OPENED, (one) => one);
   return applied;
 }
 
@@ -29,4 +30,11 @@ test("a secondary datacenter saves with the index of the primary one", async () 
 
 test("a secondary datacenter keeps an edit that it has not replicated yet", async () => {
   await expect(editReplica({ ...REPLICA, Hash: "other" })).rejects.toThrow("someone else changed");
+});
+
+test("a deletion ends only when the secondary datacenter no longer has the record", async () => {
+  const replicas = [REPLICA, REPLICA, undefined];
+  const policy = { get: async () => replicas.shift(), delete: async () => {} };
+  expect(await deleteRecord({ acl: { policy } } as unknown as Client, OPENED)).toBe("");
+  expect(replicas).toEqual([]);
 });

@@ -8,9 +8,11 @@ import {
   type Client,
 } from "@rollcall/client";
 import { classifyError } from "../../../src/errors/index.ts";
+import { pause } from "../browser.ts";
+import { isAclNotFound } from "../api/errors.ts";
 import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
 import type { AccessKind } from "../navigation/routes.ts";
-import type { AccessRecord } from "./access.ts";
+import { idOf, nameOf, versionOf, type AccessRecord } from "./access.ts";
 import { tokenName } from "./token-name.ts";
 
 /** Selects another datacenter than that of the page. */
@@ -27,7 +29,7 @@ interface Requests {
   ) => Promise<AccessRecord>;
   readonly remove: (api: Client, id: string) => Promise<void>;
 }
-export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
+const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
   tokens: {
     read: ({ acl }, id, place) => acl.token.get(id, place),
     write: ({ acl }, id, record, options) =>
@@ -62,7 +64,7 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
           ({ Name }) => Name.toLowerCase() === record.Name?.toLowerCase(),
         )
       ) {
-        throw new Error(`an auth method named ${record.Name} already exists.`);
+        throw new Error(`an auth method named ${record.Name} already exists`);
       }
       return acl.authMethod.set(record as ACLAuthMethodInput, options);
     },
@@ -70,38 +72,104 @@ export const REQUESTS: Readonly<Record<AccessKind, Requests>> = {
   },
 };
 
-interface Edit {
+/** A record on its page. */
+export interface OpenedRecord {
+  readonly dc: string;
   readonly kind: AccessKind;
   /** Empty for a new record. */
   readonly id: string;
-  /** The record as the form has loaded it. */
-  readonly opened: AccessRecord;
-  readonly change: (current: AccessRecord) => AccessRecord;
+  /** The version that the user sees. */
+  readonly record: AccessRecord;
+  /** Replaces that version, after the user's own write or after a conflict. */
+  readonly show: (record: AccessRecord) => void;
+}
+type Address = Pick<OpenedRecord, "kind" | "id">;
+
+/** Returns undefined for a missing record, which the API reports in two ways. */
+export const readRecord = (api: Client, { kind, id }: Address, place: Place = {}) =>
+  REQUESTS[kind].read(api, id, place).catch((error: unknown) => {
+    if (isAclNotFound(error)) return undefined;
+    throw error;
+  });
+
+const CONFLICT = "someone else changed it";
+
+/** @throws {Error} if the record is no longer the version that the user sees */
+async function readUnchanged(api: Client, opened: OpenedRecord, place?: Place) {
+  const current = await readRecord(api, opened, place);
+  if (current === undefined) throw new Error("it no longer exists");
+  if (versionOf(current) === versionOf(opened.record)) return current;
+  opened.show(current);
+  throw new Error(CONFLICT);
 }
 
-const CONFLICT = "someone else changed it. Reload the page.";
+const REPLICA_READS_MAX = 25;
+const REPLICA_PAUSE_MS = 200;
 
-/** Writes a record, unless someone else has changed it since the form was opened. */
-export async function saveRecord(
+/**
+ * Waits until the page's datacenter has a write. A secondary one forwards it to the primary one,
+ * and meanwhile would still list a deleted record, or deny that a new one exists.
+ *
+ * @returns the end of the write's message, which is "" unless the wait was in vain
+ */
+async function awaitReplica(
   api: Client,
-  edit: Edit,
+  address: Address & { readonly dc: string },
+  hasWrite: (replica: AccessRecord | undefined) => boolean,
+): Promise<string> {
+  for (let count = 0; count < REPLICA_READS_MAX; count += 1) {
+    // The write is done, also if it has taken away the user's permission to read it.
+    if (await readRecord(api, address).then(hasWrite, () => true)) return "";
+    await pause(REPLICA_PAUSE_MS, new AbortController().signal);
+  }
+  return `, but ${address.dc} hasn't replicated the change yet`;
+}
+
+type Change = (current: AccessRecord) => AccessRecord;
+
+async function writeRecord(
+  api: Client,
+  opened: OpenedRecord,
+  change: Change,
   place: Place = {},
 ): Promise<AccessRecord> {
-  const { kind, id, opened, change } = edit;
-  const { read, write } = REQUESTS[kind];
-  const current = id === "" ? {} : await read(api, id, place);
-  // A replica has other indexes than its original, but the same hash.
-  const version = place.dc === undefined ? "ModifyIndex" : "Hash";
-  if (current === undefined || current[version] !== opened[version]) throw new Error(CONFLICT);
+  const { kind, id } = opened;
+  const current = id === "" ? {} : await readUnchanged(api, opened, place);
   try {
     return await writeIfUnchanged(current.ModifyIndex ?? 0, CONFLICT, (options) =>
-      write(api, id, change(current), { ...place, ...options }),
+      REQUESTS[kind].write(api, id, change(current), { ...place, ...options }),
     );
   } catch (error) {
     const dc = error instanceof ApiError && classifyError(error.message).primaryDatacenter;
     if (!dc || place.dc !== undefined) throw error;
-    return await saveRecord(api, edit, { dc });
+    return await writeRecord(api, opened, change, { dc });
   }
+}
+
+/** Writes a record, unless someone else has changed it. `note` is the end of the message. */
+export async function saveRecord(api: Client, opened: OpenedRecord, change: Change) {
+  const written = await writeRecord(api, opened, change);
+  const note = await awaitReplica(
+    api,
+    { ...opened, id: idOf(written) },
+    (replica) =>
+      versionOf(replica) === versionOf(written) || versionOf(replica) !== versionOf(opened.record),
+  );
+  return { written, note };
+}
+
+/** Copies a token, unless someone else has changed it. `note` is the end of the message. */
+export async function cloneToken(api: Client, opened: OpenedRecord) {
+  const original = await readUnchanged(api, opened);
+  const written = await api.acl.token.clone(opened.id, `Copy of ${nameOf(original)}`);
+  return { written, note: await awaitReplica(api, { ...opened, id: idOf(written) }, Boolean) };
+}
+
+/** Deletes a record, unless someone else has changed it. Returns the end of the message. */
+export async function deleteRecord(api: Client, opened: OpenedRecord): Promise<string> {
+  await readUnchanged(api, opened);
+  await REQUESTS[opened.kind].remove(api, opened.id);
+  return await awaitReplica(api, opened, (replica) => replica === undefined);
 }
 
 export interface Dependent {
@@ -152,3 +220,7 @@ export async function readDependents(
     ...[...tokens.values()].toSorted((a, b) => a.name.localeCompare(b.name)),
   ];
 }
+
+/** Returns the user's own token. Any failure means that the page cannot mark it. */
+export const readOwnToken = async ({ acl }: Client, secret: string) =>
+  secret === "" ? undefined : await acl.token.self().catch(() => undefined);

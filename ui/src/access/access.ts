@@ -112,6 +112,18 @@ export type AccessRecord = Partial<Omit<ACLToken, "Policies" | "Roles" | "Rules"
   Partial<ACLAuthMethod> &
   Partial<Pick<ACLRole, "ServiceIdentities" | "NodeIdentities">>;
 
+export const nameOf = ({ Name, Description, AccessorID = "" }: AccessRecord): string =>
+  Name || Description || AccessorID;
+export const idOf = ({ AccessorID, ID, Name = "" }: AccessRecord): string =>
+  AccessorID ?? ID ?? Name;
+
+/**
+ * Returns a text that changes with the record. A replica has other indexes than its original, but
+ * the same hash. Auth methods have no hash, and no replicas.
+ */
+export const versionOf = (record: AccessRecord | undefined): string =>
+  record?.Hash ?? String(record?.ModifyIndex ?? "");
+
 type Named = readonly { readonly Name: string }[] | null | undefined;
 const namesOf = (links: Named): string => (links ?? []).map(({ Name }) => Name).join("\n");
 const serviceText = ({ ServiceName, Datacenters }: ACLServiceIdentity): string =>
@@ -244,7 +256,7 @@ export function grantsText(
 }
 
 type Grants = { readonly Policies?: readonly { readonly ID: string }[] | null };
-const isManager = ({ Policies }: Grants): boolean =>
+export const isManager = ({ Policies }: Grants): boolean =>
   (Policies ?? []).some(({ ID }) => ID === GLOBAL_MANAGEMENT_ID);
 
 /**

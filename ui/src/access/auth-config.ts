@@ -18,7 +18,7 @@ export function formatConfig(config: Config): string {
 export function parseConfig(text: string, stored: Config): Config {
   const reveal = (name: string, value: unknown): unknown => {
     if (value !== HIDDEN) return value;
-    if (!Object.hasOwn(stored, name)) throw new Error(`replace ${HIDDEN} with the real ${name}.`);
+    if (!Object.hasOwn(stored, name)) throw new Error(`replace ${HIDDEN} with the real ${name}`);
     return stored[name];
   };
   return JSON.parse(text, reveal) as Config;

@@ -1,25 +1,25 @@
 /** The binding rules of an auth method as sentences, and the form that adds or edits one. */
-import type { ACLBindingRule } from "@rollcall/client";
+import type { ACLBindingRule, CallOptions, Client } from "@rollcall/client";
 import { Link2, Plus } from "lucide-static";
 import { useState } from "preact/hooks";
-import { client, writeObstacle } from "../api/connection.ts";
-import { useLoaded } from "../api/live-query.ts";
+import { useAction } from "../api/action.ts";
+import { writeObstacle } from "../api/connection.ts";
+import { useDraft } from "../api/draft.ts";
+import { done, refused } from "../api/result.ts";
+import { usePolled } from "../api/use-polled.ts";
 import { writeIfUnchanged } from "../api/write-if-unchanged.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { Card } from "../components/card.tsx";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Dialog } from "../components/dialog.tsx";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
-import { sayChanged } from "../components/messages.tsx";
 import { CardFailure, Empty } from "../components/states.tsx";
+import { BIND_TYPES, BindingSentence, type Targets } from "./binding-sentence.tsx";
 
-const BIND_TYPES: Readonly<Record<string, string>> = {
-  role: "role",
-  policy: "policy",
-  service: "service identity",
-  node: "node identity",
-  "templated-policy": "templated policy",
-};
+const POLL_MS = 30_000;
+const CONFLICT = "someone else changed it";
+const MISSING = "it no longer exists";
 const NEW_RULE = {
   ID: "",
   Description: "",
@@ -30,15 +30,11 @@ const NEW_RULE = {
   ModifyIndex: 0,
 };
 
-/** The names of the existing roles and policies, by bind type. */
-type Targets = Readonly<Record<string, readonly string[]>>;
-
-async function readRules(authmethod: string) {
-  const { acl } = client.peek();
+async function readRules({ acl }: Client, authmethod: string, options: CallOptions) {
   const [rules, roles, policies] = await Promise.all([
-    acl.bindingRule.list({ authmethod }),
-    acl.role.list(),
-    acl.policy.list(),
+    acl.bindingRule.list({ ...options, authmethod }),
+    acl.role.list(options),
+    acl.policy.list(options),
   ]);
   const targets: Targets = {
     role: roles.map(({ Name }) => Name),
@@ -51,21 +47,10 @@ export function BindingRules({
   method,
   mayWrite,
 }: Readonly<{ method: string; mayWrite: boolean }>) {
-  const [loadCount, setLoadCount] = useState(0);
   const [edited, setEdited] = useState<ACLBindingRule | undefined>(undefined);
-  const { value, error } = useLoaded(() => readRules(method), String(loadCount));
+  const { value, error } = usePolled((api, options) => readRules(api, method, options), { everyMs: POLL_MS });
   const targets = value?.targets ?? {};
   const write = { disabled: writeObstacle.value !== "", title: writeObstacle.value };
-
-  const refresh = (): void => {
-    setEdited(undefined);
-    setLoadCount((count) => count + 1);
-  };
-  const remove = async ({ ID }: ACLBindingRule): Promise<void> => {
-    await client.peek().acl.bindingRule.delete(ID);
-    sayChanged(`Deleted a binding rule from ${method}`);
-    refresh();
-  };
 
   return (
     <Card
@@ -97,7 +82,7 @@ export function BindingRules({
           <li key={rule.ID}>
             <Icon of={Link2} />
             <div class="grow">
-              <Sentence rule={rule} targets={targets} />
+              <BindingSentence rule={rule} targets={targets} />
               <small>{rule.Description}</small>
             </div>
             {mayWrite && (
@@ -105,88 +90,83 @@ export function BindingRules({
                 <button type="button" {...write} onClick={() => setEdited(rule)}>
                   Edit…
                 </button>
-                <ConfirmButton action="Delete" object="this binding rule" run={() => remove(rule)}>
-                  <Sentence rule={rule} targets={targets} />
-                  <p class="detail">Tokens from earlier logins keep their permissions.</p>
-                </ConfirmButton>
+                <DeleteRule rule={rule} targets={targets} />
               </Menu>
             )}
           </li>
         ))}
       </ul>
-      {edited !== undefined && <RuleDialog rule={edited} targets={targets} close={refresh} />}
+      {edited !== undefined && <RuleDialog rule={edited} targets={targets} close={() => setEdited(undefined)} />}
     </Card>
   );
 }
 
 type RuleProps = Readonly<{ rule: ACLBindingRule; targets: Targets }>;
 
-function Sentence({ rule: { Selector, BindType, BindName, BindVars }, targets }: RuleProps) {
-  // Logins ignore the case of these names.
-  const exists = targets[BindType]?.some((name) => name.toLowerCase() === BindName.toLowerCase());
-  const isMissing = BindName !== "" && !BindName.includes("${") && exists === false;
+/** Returns the draft of a rule. It keeps the index of the version that the user began with. */
+const useRuleDraft = (rule: ACLBindingRule) =>
+  useDraft(`binding-rule/${rule.AuthMethod}/${rule.ID}`, rule);
+
+function DeleteRule({ rule, targets }: RuleProps) {
+  const remove = useAction("delete-binding-rule", {
+    target: rule.ID,
+    job: "delete the binding rule",
+    draft: useRuleDraft(rule),
+    async run({ acl: { bindingRule } }) {
+      const current = await bindingRule.get(rule.ID);
+      if (current?.ModifyIndex !== rule.ModifyIndex) return refused(current ? CONFLICT : MISSING);
+      await bindingRule.delete(rule.ID);
+      return done(`Deleted a binding rule from ${rule.AuthMethod}`);
+    },
+  });
   return (
-    <p class="binding-sentence">
-      {Selector.trim() === "" ? (
-        <>
-          <b>Every</b> login gets
-        </>
-      ) : (
-        <>
-          Logins with <code>{Selector}</code> get
-        </>
-      )}{" "}
-      the <b>{BindName || "…"}</b> {BIND_TYPES[BindType] ?? BindType}
-      {BindType === "templated-policy" && BindVars?.Name && ` for ${BindVars.Name}`}.
-      {isMissing && (
-        <span class="warning"> No such {BindType} exists, so the rule has no effect.</span>
-      )}
-    </p>
+    <ConfirmButton action={remove} verb="Delete" object="this binding rule">
+      <BindingSentence rule={rule} targets={targets} />
+      <p class="detail">Tokens from earlier logins keep their permissions.</p>
+    </ConfirmButton>
   );
 }
 
-async function saveRule({ BindVars, ...rule }: ACLBindingRule): Promise<void> {
-  const { bindingRule } = client.peek().acl;
-  const fields = {
-    ...rule,
-    ...(rule.BindType === "templated-policy" && BindVars?.Name && { BindVars }),
-  };
-
-  const conflict = "someone else changed this rule. Reopen it and try again.";
-  if (rule.ID === "") await bindingRule.create(fields);
-  else if ((await bindingRule.get(rule.ID))?.ModifyIndex === rule.ModifyIndex) {
-    await writeIfUnchanged(rule.ModifyIndex, conflict, (options) =>
-      bindingRule.update(rule.ID, fields, options),
-    );
-  } else throw new Error(conflict);
-  sayChanged(`Saved a binding rule for ${rule.AuthMethod}`);
-}
-
 function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly close: () => void }) {
-  const [rule, setRule] = useState(stored);
-  const [state, setState] = useState<"ready" | "writing" | Error>("ready");
+  const draft = useRuleDraft(stored);
+  const { value: rule, bind } = draft;
+  /** The version of another user, at which the last attempt has stopped. */
+  const [theirs, setTheirs] = useState<ACLBindingRule>();
   const title = stored.ID === "" ? "Add a binding rule" : "Edit the binding rule";
 
-  const bind = (field: "Selector" | "BindType" | "BindName" | "Description") => ({
-    value: rule[field],
-    spellcheck: false,
-    onInput: (event: { currentTarget: { value: string } }) =>
-      setRule({ ...rule, [field]: event.currentTarget.value }),
+  const save = useAction("save-binding-rule", {
+    target: `${rule.AuthMethod}/${rule.ID}`,
+    job: "save the binding rule",
+    draft,
+    async run({ acl: { bindingRule } }) {
+      const { BindVars, ...common } = rule;
+      const hasVariables = rule.BindType === "templated-policy" && BindVars?.Name;
+      const fields = { ...common, ...(hasVariables && { BindVars }) };
+      if (rule.ID === "") await bindingRule.create(fields);
+      else {
+        const current = await bindingRule.get(rule.ID);
+        if (current === undefined) return refused(MISSING);
+        if (current.ModifyIndex !== (theirs ?? rule).ModifyIndex) {
+          setTheirs(current);
+          return refused(CONFLICT);
+        }
+        await writeIfUnchanged(current.ModifyIndex, CONFLICT, (options) =>
+          bindingRule.update(rule.ID, fields, options),
+        );
+      }
+      return done(`Saved a binding rule for ${rule.AuthMethod}`);
+    },
+    onDone: close,
   });
-  const submit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    setState("writing");
-    saveRule(rule).then(close, setState);
+  const cancel = (): void => {
+    draft.discard();
+    close();
   };
 
   return (
     <Dialog title={title} onClose={close}>
       <h2>{title}</h2>
-      <form
-        autocomplete="off"
-        onSubmit={submit}
-        onInput={() => state instanceof Error && setState("ready")}
-      >
+      <form autocomplete="off" spellcheck={false} onSubmit={save.submit}>
         <label>
           Selector
           <input placeholder={'"admins" in list.groups'} {...bind("Selector")} />
@@ -218,7 +198,7 @@ function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly clo
             <input
               value={rule.BindVars?.Name ?? ""}
               onInput={(event) =>
-                setRule({ ...rule, BindVars: { Name: event.currentTarget.value } })
+                draft.set({ ...rule, BindVars: { Name: event.currentTarget.value } })
               }
             />
           </label>
@@ -228,18 +208,20 @@ function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly clo
           <input {...bind("Description")} />
         </label>
         <div class="panel">
-          <Sentence rule={rule} targets={targets} />
+          <BindingSentence rule={rule} targets={targets} />
         </div>
-        {state instanceof Error && (
-          <p class="field-error" role="alert">
-            Not saved: {state.message}
-          </p>
+        <ActionProblem action={save} />
+        {theirs !== undefined && (
+          <div class="finding">
+            <BindingSentence rule={theirs}>{"If you save again, you replace this version: "}</BindingSentence>
+            <small>{theirs.Description}</small>
+          </div>
         )}
         <p class="actions">
-          <button type="submit" class="primary" disabled={state === "writing"}>
+          <ActionButton action={save} type="submit" class="primary">
             Save
-          </button>
-          <button type="button" onClick={close}>
+          </ActionButton>
+          <button type="button" onClick={cancel}>
             Cancel
           </button>
         </p>

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ACCESS_KINDS } from "./access.ts";
 import { client } from "../api/connection.ts";
+import { describeError } from "../api/errors.ts";
 import { useLoaded } from "../api/live-query.ts";
 import "./link-list.css";
 
@@ -77,7 +78,7 @@ export function LinkList({ kind, value, isReadOnly, change }: LinkListProps) {
         {matches.length > SHOWN_MAX && (
           <p>{matches.length - SHOWN_MAX} more. Filter to narrow the list.</p>
         )}
-        {error !== undefined && <p>Can't load the list: {error.message}</p>}
+        {error !== undefined && <p>Can't load the list: {describeError(error)}</p>}
         {all !== undefined && matches.length === 0 && (
           <p>{all.length === 0 ? "There are none yet." : "No matches."}</p>
         )}

@@ -2,6 +2,7 @@
 import type { ACLExplanation, ACLTokenListStub } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
+import { describeError } from "../api/errors.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { token } from "../api/token.ts";
 import { hrefOf, open, queryValue } from "../navigation/location.ts";
@@ -30,7 +31,7 @@ export function PermissionCheck({ dc, tokens }: Pick<QuestionProps, "dc" | "toke
   return (
     <>
       <Question {...{ dc, question, tokens }} onAsk={() => setCheckCount(checkCount + 1)} />
-      {error !== undefined && <p class="finding">The check failed: {error.message}</p>}
+      {error !== undefined && <p class="finding">The check failed: {describeError(error)}</p>}
       {value?.key === key && <Answer question={question} {...value.answers} />}
     </>
   );

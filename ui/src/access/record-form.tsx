@@ -1,27 +1,34 @@
 /** The form of a token, policy, role or auth method. It shows the diff before each save. */
 import { useMemo, useState } from "preact/hooks";
-import { client, datacenter, writeObstacle } from "../api/connection.ts";
-import { useLoaded } from "../api/live-query.ts";
-import { urlOf } from "../navigation/location.ts";
-import type { AccessKind } from "../navigation/routes.ts";
+import { useAction, type Action } from "../api/action.ts";
+import { datacenter } from "../api/connection.ts";
+import { dismiss } from "../api/messages.ts";
+import { done } from "../api/result.ts";
+import { hrefOf, open, urlOf } from "../navigation/location.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { Dialog } from "../components/dialog.tsx";
-import { CardFailure } from "../components/states.tsx";
 import { CodeEditor, FindingList, syntaxWarning } from "../editor/code-editor.tsx";
 import { DiffView } from "../editor/diff-view.tsx";
-import { readDependents, saveRecord } from "./access-requests.ts";
+import { saveRecord, type OpenedRecord } from "./access-requests.ts";
 import {
   ACCESS_FIELDS,
   draftOfRecord,
   draftText,
   fieldsOfDraft,
   FIELDS_OF,
+  idOf,
+  listFault,
+  nameOf,
   SINGULAR,
+  versionOf,
   type AccessDraft,
   type AccessRecord,
 } from "./access.ts";
 import { exampleConfig } from "./auth-config.ts";
-import { DependentList } from "./dependent-list.tsx";
+import type { RecordChange } from "./impact.ts";
+import { ImpactView, useImpact } from "./impact-view.tsx";
 import { LinkList } from "./link-list.tsx";
+import { useRecordDraft, type TokenScope } from "./record-draft.ts";
 import {
   faultOfRefusal,
   findIneffectiveDenials,
@@ -45,13 +52,10 @@ const LIFETIMES: Readonly<Record<string, string>> = {
 const exampleOf = (type: string): string => exampleConfig(type, urlOf("oidc/callback"));
 
 interface RecordFormProps {
-  readonly kind: AccessKind;
-  /** Empty for a new record. */
-  readonly id: string;
-  readonly record: AccessRecord;
+  readonly opened: OpenedRecord;
+  readonly ownId: string;
   /** Why the form is read-only, or "". */
   readonly obstacle: string;
-  readonly onSaved: (written: AccessRecord) => void;
 }
 
 /** Returns the faults of edited rules. A deny rule without effect is refused, not only marked. */
@@ -62,52 +66,75 @@ function faultsOfDraft(rules: string): readonly RuleFault[] {
   return [...denials, ...others.filter(({ range }) => !refused.has(range?.[0]))];
 }
 
-export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormProps) {
+export function RecordForm({ opened, ownId, obstacle }: RecordFormProps) {
+  const { dc, kind, id, record } = opened;
+  const noun = SINGULAR[kind];
   const isNew = id === "";
   const isReadOnly = obstacle !== "";
-  const saved = { ...draftOfRecord(record), ...(isNew && { config: exampleOf("oidc") }) };
-  const [draft, setDraft] = useState<AccessDraft>(saved);
-  const [scope, setScope] = useState<TokenScope>({ lifetime: "", isLocal: false });
+  const draft = useRecordDraft(kind, id, record);
+  const { edits, scope, base } = draft.value;
+  const saved = draftOfRecord(record);
+  const untouched = { ...saved, ...(isNew && { config: exampleOf(edits.type ?? saved.type) }) };
+  const edited = { ...untouched, ...edits };
   const [isReviewing, setReviewing] = useState(false);
   const [problem, setProblem] = useState("");
 
-  const refusal = faultOfRefusal(problem);
-  const faults = useMemo(
-    () =>
-      refusal ? [refusal] : isReadOnly ? findRuleFaults(draft.rules) : faultsOfDraft(draft.rules),
-    [draft.rules, problem, isReadOnly],
-  );
+  const apply = (current: AccessRecord): AccessRecord => ({
+    ...current,
+    ...fieldsOfDraft(kind, edited, isNew ? undefined : current),
+    ...(scope.isLocal && { Local: true }),
+    ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
+  });
+  let stored = record;
+  const save = useAction("save-acl-record", {
+    target: `${kind}/${id}`,
+    job: isNew ? `create the ${noun}` : `save ${noun} ${nameOf(record)}`,
+    draft,
+    async run(api) {
+      const { written, note } = await saveRecord(api, opened, apply).finally(() =>
+        setReviewing(false),
+      );
+      stored = written;
+      return done(`Saved ${noun} ${nameOf(written)}${note}`);
+    },
+    onDone: () =>
+      isNew
+        ? open(hrefOf({ name: "access-record", dc, kind, id: idOf(stored) }))
+        : opened.show(stored),
+  });
+
+  const failure = save.problem?.error;
+  const faults = useMemo(() => {
+    const refusal = failure instanceof Error && faultOfRefusal(failure.message);
+    if (refusal) return [refusal];
+    return isReadOnly ? findRuleFaults(edited.rules) : faultsOfDraft(edited.rules);
+  }, [edited.rules, failure, isReadOnly]);
 
   const change = (field: keyof AccessDraft, value: string): void => {
-    const replacesExample = field === "type" && draft.config === exampleOf(draft.type);
-    setDraft({ ...draft, [field]: value, ...(replacesExample && { config: exampleOf(value) }) });
+    const { [field]: _, ...others } = edits;
+    const changed = value === untouched[field] ? others : { ...others, [field]: value };
+    const isReverted = Object.keys(changed).length === 0;
+    draft.set({ edits: changed, scope, base: isReverted ? versionOf(record) : base });
     setProblem("");
+    // A warning that the record may exist already must outlast the next keystroke.
+    if (save.problem?.outcome === "refused") dismiss(save.problem);
   };
 
   const review = (event: SubmitEvent): void => {
     event.preventDefault();
     const fault = faults.find(({ isRefused }) => isRefused);
-    const error = fault ? `fix line ${fault.line} first.` : syntaxWarning(draft.config, "JSON");
-    if (refusal === undefined) setProblem(error);
+    const error = fault
+      ? `fix line ${fault.line} first.`
+      : syntaxWarning(edited.config, "JSON") || listFault({ ...draftOfRecord({}), ...edits });
+    setProblem(error);
     setReviewing(error === "");
   };
 
-  const save = async (): Promise<void> => {
-    const change = (current: AccessRecord) =>
-      ({
-        ...current,
-        ...fieldsOfDraft(kind, draft, current),
-        ...(scope.isLocal && { Local: true }),
-        ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
-      }) as AccessRecord;
-    onSaved(await saveRecord(client.peek(), { kind, id, opened: record, change }));
-  };
-
-  const before = draftText(kind, saved);
+  const before = draftText(kind, untouched);
   const after = [
-    draftText(kind, draft),
+    draftText(kind, edited),
     ...(scope.lifetime === "" ? [] : [`Expires: ${LIFETIMES[scope.lifetime]}`]),
-    ...(scope.isLocal ? [`Valid only in ${datacenter.value}`] : []),
+    ...(scope.isLocal ? [`Valid only in ${dc}`] : []),
   ].join("\n");
   const isFixed = (field: string): boolean =>
     kind === "auth-methods" && !isNew && (field === "name" || field === "type");
@@ -120,14 +147,23 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
           <Field
             key={field}
             {...{ field, faults, isReadOnly }}
-            value={draft[field]}
+            value={edited[field]}
             change={(value) => change(field, value)}
           />
         ))}
-      {isNew && kind === "tokens" && <ScopeFields scope={scope} change={setScope} />}
+      {isNew && kind === "tokens" && (
+        <ScopeFields scope={scope} change={(to) => draft.set({ ...draft.value, scope: to })} />
+      )}
       {problem !== "" && (
         <p class="field-error" role="alert">
-          Not saved: {refusal ? `fix line ${refusal.line} first.` : problem}
+          Not saved: {problem}
+        </p>
+      )}
+      <ActionProblem action={save} />
+      {base !== versionOf(record) && before !== after && (
+        <p class="finding">
+          Someone else changed this {noun} while you were editing it. Your edits are still here, and
+          the review shows what they would replace.
         </p>
       )}
       <p class="actions">
@@ -137,18 +173,23 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
           <button
             type="submit"
             class="primary"
-            disabled={before === after || writeObstacle.value !== ""}
-            title={writeObstacle.value}
+            disabled={before === after || save.obstacle !== ""}
+            title={save.obstacle}
           >
             Review
+          </button>
+        )}
+        {draft.isChanged && (
+          <button type="button" onClick={draft.discard}>
+            Discard changes
           </button>
         )}
       </p>
       {isReviewing && (
         <Review
-          {...{ kind, id, after, faults }}
+          {...{ after, faults, save }}
+          change={{ kind, id, ownId, before: saved, after: edited }}
           before={isNew ? "" : before}
-          save={() => save().catch(({ message }: Error) => setProblem(message))}
           close={() => setReviewing(false)}
         />
       )}
@@ -156,48 +197,32 @@ export function RecordForm({ kind, id, record, obstacle, onSaved }: RecordFormPr
   );
 }
 
-interface ReviewProps extends Pick<RecordFormProps, "kind" | "id"> {
+interface ReviewProps {
+  readonly change: RecordChange;
   readonly before: string;
   readonly after: string;
   readonly faults: readonly RuleFault[];
-  readonly save: () => Promise<void>;
+  readonly save: Action;
   readonly close: () => void;
 }
 
-function Review({ kind, id, before, after, faults, save, close }: ReviewProps) {
-  const [isWriting, setWriting] = useState(false);
-  const verb = id === "" ? "Create" : "Save";
-  // Tokens can have been added since the page was opened.
-  const affectsTokens = id !== "" && (kind === "policies" || kind === "roles");
-  const { value, error } = useLoaded(
-    async () => (affectsTokens ? readDependents(client.peek(), kind, id) : undefined),
-    id,
-  );
-  const isLoading = affectsTokens && value === undefined && error === undefined;
-
-  const confirm = (): void => {
-    setWriting(true);
-    void save().then(close);
-  };
+function Review({ change, before, after, faults, save, close }: ReviewProps) {
+  const isNew = change.id === "";
+  const verb = isNew ? "Create" : "Save";
+  const impact = useImpact(isNew ? undefined : change);
 
   return (
     <Dialog title={verb} onClose={close} class="wide">
       <h2>
-        {verb} this {SINGULAR[kind]}?
+        {verb} this {SINGULAR[change.kind]}?
       </h2>
       <DiffView before={before} after={after} />
       <FindingList findings={faults} />
-      {value && (
-        <DependentList
-          title="Affected tokens"
-          dependents={value.filter((one) => one.kind === "tokens")}
-        />
-      )}
-      {error && <CardFailure error={error} needs="`acl:read`" />}
+      <ImpactView {...impact} />
       <p class="actions">
-        <button type="button" class="primary" disabled={isLoading || isWriting} onClick={confirm}>
+        <ActionButton action={save} class="primary" disabled={impact.isLoading}>
           {verb}
-        </button>
+        </ActionButton>
         <button type="button" autofocus onClick={close}>
           Keep editing
         </button>
@@ -259,9 +284,6 @@ function Field({ field, value, faults, isReadOnly, change }: FieldProps) {
   );
 }
 
-/** The fields of a token that cannot change after its creation. */
-type TokenScope = Readonly<{ lifetime: string; isLocal: boolean }>;
-
 function ScopeFields({
   scope,
   change,
@@ -270,7 +292,7 @@ function ScopeFields({
     <>
       <label>
         Expires
-        <select onChange={(event) => change({ ...scope, lifetime: event.currentTarget.value })}>
+        <select value={scope.lifetime} onChange={(event) => change({ ...scope, lifetime: event.currentTarget.value })}>
           {Object.entries(LIFETIMES).map(([value, text]) => (
             <option key={value} value={value}>
               {text}

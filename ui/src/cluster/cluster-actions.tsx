@@ -2,29 +2,34 @@
 import type { OperatorHealthReply } from "@rollcall/client";
 import { Download } from "lucide-static";
 import { useState } from "preact/hooks";
+import { useAction } from "../api/action.ts";
+import { describeError } from "../api/errors.ts";
+import { done, refused } from "../api/result.ts";
 import { useAllowed } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { download, formatTimeMs, wallMs } from "../browser.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Icon } from "../components/icon.tsx";
-import { say, sayChanged } from "../components/messages.tsx";
+import { say } from "../components/messages.tsx";
 
 export function TransferLeadership({ health }: { readonly health: OperatorHealthReply }) {
   const healthy = (health.Servers ?? []).filter(({ Healthy, Voter }) => Healthy && Voter);
   const leader = healthy.find(({ Leader }) => Leader);
+  const transfer = useAction("transfer-leadership", {
+    target: "",
+    job: `transfer leadership from ${leader?.Name}`,
+    needs: [["operator", ""]],
+    async run({ operator }) {
+      // The page can be seconds behind, and a transfer could then undo the one that has happened.
+      const current = (await operator.raftServers()).find(({ Leader }) => Leader);
+      if (current?.ID !== leader?.ID) return refused("it is no longer the leader");
+      await operator.transferLeader();
+      return done(`Transferred leadership from ${leader?.Name}`);
+    },
+  });
   if (leader === undefined || healthy.length < 2) return null;
-  const transfer = async (): Promise<void> => {
-    await client.peek().operator.transferLeader();
-    sayChanged(`Transferred leadership from ${leader.Name}`);
-  };
   return (
-    <ConfirmButton
-      action="Transfer leadership"
-      object={`from ${leader.Name}`}
-      need={["operator", ""]}
-      isPlain
-      run={transfer}
-    >
+    <ConfirmButton action={transfer} verb="Transfer leadership" object={`from ${leader.Name}`} isPlain>
       <p>Another server becomes the leader. Writes pause during the transfer but don't fail.</p>
     </ConfirmButton>
   );
@@ -40,7 +45,7 @@ export function SaveSnapshot({ dc }: { readonly dc: string }) {
       const archive = await new Response(await client.peek().snapshot.save()).blob();
       download(`${dc}-${formatTimeMs(wallMs()).slice(0, 16).replace(":", "")}.snap`, archive);
     } catch (error) {
-      say(`Couldn't save a snapshot: ${(error as Error).message}`, { isError: true });
+      say(`Couldn't save a snapshot: ${describeError(error)}`, { isError: true });
     }
     setBusy(false);
   };

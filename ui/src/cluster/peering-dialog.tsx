@@ -2,23 +2,33 @@
  * The two halves of a new peering: one cluster generates a token, and the other one establishes the
  * peering with it.
  */
+import type { Client, Peering } from "@rollcall/client";
 import { useState } from "preact/hooks";
-import { client, datacenter, writeObstacle } from "../api/connection.ts";
+import { useAction } from "../api/action.ts";
+import { datacenter, writeObstacle } from "../api/connection.ts";
+import { useDraft } from "../api/draft.ts";
+import { done } from "../api/result.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
-import { copy, sayChanged } from "../components/messages.tsx";
+import { copy } from "../components/messages.tsx";
 
 const STEPS = { generate: "Generate a token", establish: "Establish with a token" } as const;
 
 interface PeeringButtonProps {
   readonly step: keyof typeof STEPS;
   /** The peering whose secret is replaced. */
-  readonly existing?: Readonly<{ Name: string; Meta?: Readonly<Record<string, string>> | null }>;
-  /** Called when the dialog closes after a write. */
-  readonly onChanged: () => void;
+  readonly existing?: Peering;
+}
+
+interface Generated {
+  readonly name: string;
+  readonly token: string;
 }
 
 export function PeeringButton(props: PeeringButtonProps) {
   const [isOpen, setOpen] = useState(false);
+  // The token is shown also if the user has closed the form before the response.
+  const [generated, setGenerated] = useState<Generated>();
   return (
     <>
       <button
@@ -29,116 +39,114 @@ export function PeeringButton(props: PeeringButtonProps) {
       >
         {STEPS[props.step]}…
       </button>
-      {isOpen && <PeeringDialog {...props} hide={() => setOpen(false)} />}
+      {generated !== undefined ? (
+        <GeneratedToken {...generated} close={() => setGenerated(undefined)} />
+      ) : (
+        isOpen && <PeeringDialog {...props} close={() => setOpen(false)} show={setGenerated} />
+      )}
     </>
   );
 }
 
-function PeeringDialog({
-  step,
-  existing,
-  onChanged,
-  hide,
-}: PeeringButtonProps & { readonly hide: () => void }) {
-  const [PeerName, setName] = useState(existing?.Name ?? "");
-  /** The token of the peer, or the addresses for it. */
-  const [text, setText] = useState("");
-  const [token, setToken] = useState("");
-  const [error, setError] = useState("");
-  const [isBusy, setBusy] = useState(false);
+/**
+ * Returns the metadata that a write must repeat. The API would replace the secret and the metadata
+ * of any peering with this name.
+ *
+ * @throws {Error} unless the name belongs to `existing`, or for a new peering to none
+ */
+async function readMetadata({ peering }: Client, name: string, existing: Peering | undefined) {
+  const current = await peering.get(name);
+  if (current?.ID === existing?.ID) return current?.Meta ?? {};
+  throw new Error(
+    existing
+      ? "the peering no longer exists"
+      : `a peering named ${name} already exists. To replace its token, open its page`,
+  );
+}
 
-  const close = (): void => {
-    hide();
-    if (token !== "") onChanged();
-  };
-  const submit = async (): Promise<void> => {
-    const { peering } = client.peek();
-    const common = { PeerName, Meta: existing?.Meta ?? {} };
-    setBusy(true);
-    try {
-      if (step === "generate") {
-        const ServerExternalAddresses = text.split(/[\s,]+/).filter((each) => each !== "");
-        setToken(await peering.generateToken({ ...common, ServerExternalAddresses }));
-      } else {
-        await peering.establish({ ...common, PeeringToken: text.trim() });
-        sayChanged(`Established the peering with ${PeerName}`);
-        hide();
-        onChanged();
-      }
-    } catch (failure) {
-      setError((failure as Error).message);
-    }
-    setBusy(false);
+interface PeeringDialogProps extends PeeringButtonProps {
+  readonly close: () => void;
+  readonly show: (generated: Generated) => void;
+}
+
+function PeeringDialog({ step, existing, close, show }: PeeringDialogProps) {
+  const target = existing?.Name ?? "";
+  // The text is the token of the peer, or the addresses for it.
+  const draft = useDraft(`peering/${step}/${target}`, { name: target, text: "" });
+  const [PeerName, text] = [draft.value.name.trim(), draft.value.text.trim()];
+
+  const generate = useAction("generate-peering-token", {
+    target,
+    job: `generate a peering token for ${PeerName}`,
+    draft,
+    async run(api) {
+      const Meta = await readMetadata(api, PeerName, existing);
+      const ServerExternalAddresses = text.match(/[^\s,]+/g) ?? [];
+      const token = await api.peering.generateToken({ PeerName, Meta, ServerExternalAddresses });
+      show({ name: PeerName, token });
+      return done(`Generated a peering token for ${PeerName}`);
+    },
+    onDone: close,
+  });
+  const establish = useAction("establish-peering", {
+    target,
+    job: `establish the peering with ${PeerName}`,
+    draft,
+    async run(api) {
+      const Meta = await readMetadata(api, PeerName, existing);
+      await api.peering.establish({ PeerName, Meta, PeeringToken: text });
+      return done(`Established the peering with ${PeerName}`);
+    },
+    onDone: close,
+  });
+  const cancel = (): void => {
+    draft.discard();
+    close();
   };
 
   const isGenerating = step === "generate";
+  const action = isGenerating ? generate : establish;
   return (
     <Dialog title={STEPS[step]} onClose={close}>
-      <DialogHeading
-        text={token === "" ? STEPS[step] : `Peering token for ${PeerName}`}
-        close={close}
-      />
-      {token !== "" ? (
-        <GeneratedToken token={token} />
-      ) : (
-        <form
-          onSubmit={(event) => {
-            event.preventDefault();
-            void submit();
-          }}
-        >
-          <p>
-            {isGenerating
-              ? "The other cluster uses the token to dial this cluster's servers."
-              : "This cluster dials the servers in the cluster that generated the token."}
-          </p>
-          <label>
-            Name of the other cluster
-            <input
-              required
-              autofocus
-              autocomplete="off"
-              spellcheck={false}
-              readOnly={existing !== undefined}
-              value={PeerName}
-              onInput={(event) => setName(event.currentTarget.value)}
-            />
-          </label>
-          <label>
-            {isGenerating ? "Addresses to dial (only behind a load balancer or NAT)" : "Token"}
-            <input
-              {...(isGenerating
-                ? { placeholder: "host:8503" }
-                : ({ type: "password", required: true } as const))}
-              autocomplete="off"
-              spellcheck={false}
-              value={text}
-              onInput={(event) => setText(event.currentTarget.value)}
-            />
-          </label>
-          {error !== "" && (
-            <p class="field-error" role="alert">
-              {error}
-            </p>
-          )}
-          <p class="actions">
-            <button type="submit" class="primary" disabled={isBusy}>
-              {isGenerating ? "Generate" : "Establish"}
-            </button>
-            <button type="button" onClick={close}>
-              Cancel
-            </button>
-          </p>
-        </form>
-      )}
+      <DialogHeading text={STEPS[step]} close={close} />
+      <form autocomplete="off" spellcheck={false} onSubmit={action.submit}>
+        <p>
+          {isGenerating
+            ? "The other cluster uses the token to dial this cluster's servers."
+            : "This cluster dials the servers in the cluster that generated the token."}
+        </p>
+        <label>
+          Name of the other cluster
+          <input required autofocus readOnly={existing !== undefined} {...draft.bind("name")} />
+        </label>
+        <label>
+          {isGenerating ? "Addresses to dial (only behind a load balancer or NAT)" : "Token"}
+          <input
+            {...(isGenerating
+              ? { placeholder: "host:8503" }
+              : ({ type: "password", required: true } as const))}
+            {...draft.bind("text")}
+          />
+        </label>
+        <ActionProblem action={action} />
+        <p class="actions">
+          <ActionButton action={action} type="submit" class="primary">
+            {isGenerating ? "Generate" : "Establish"}
+          </ActionButton>
+          <button type="button" onClick={cancel}>
+            Cancel
+          </button>
+        </p>
+      </form>
     </Dialog>
   );
 }
 
-function GeneratedToken({ token }: { readonly token: string }) {
+function GeneratedToken({ name, token, close }: Generated & { readonly close: () => void }) {
   const [isShown, setShown] = useState(false);
   return (
-    <>
+    <Dialog title="Peering token" onClose={close}>
+      <DialogHeading text={`Peering token for ${name}`} close={close} />
       <p>This single-use token contains a secret and won't be shown again.</p>
       {isShown && (
         <code class="peering-token" tabIndex={0}>
@@ -157,6 +165,6 @@ function GeneratedToken({ token }: { readonly token: string }) {
           {isShown ? "Hide" : "Show"}
         </button>
       </p>
-    </>
+    </Dialog>
   );
 }

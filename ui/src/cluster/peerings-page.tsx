@@ -2,10 +2,11 @@
  * The peerings with other clusters, and one peering with the services that it imports and exports.
  */
 import type { Peering, ServiceSummary } from "@rollcall/client";
-import { useState } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { columnWidths } from "../components/column-widths.ts";
+import { useAction } from "../api/action.ts";
+import { done, refused } from "../api/result.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
 import { hrefOf, open } from "../navigation/location.ts";
@@ -13,7 +14,6 @@ import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Fields } from "../components/fields.tsx";
 import { countText, matchesFilter, needsFilter, TextFilter } from "../components/filters.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";
-import { sayChanged } from "../components/messages.tsx";
 import { PeeringButton } from "./peering-dialog.tsx";
 import { Rows } from "../components/rows.tsx";
 import { CardFailure, Empty, Notice, PartialNote, StaleNote } from "../components/states.tsx";
@@ -46,7 +46,6 @@ const wordOf = ({ State }: Peering): string => (State in STATES ? State.toLowerC
 interface PeeringProps {
   readonly dc: string;
   readonly isWritable: boolean;
-  readonly reload: () => void;
 }
 
 export function PeeringsPage({
@@ -54,16 +53,14 @@ export function PeeringsPage({
 }: {
   readonly page: Extract<Page, { name: "peerings" }>;
 }) {
-  const [loads, setLoads] = useState(0);
   // A change of the state does not end a blocking query.
   const { value, error } = useLive(
-    `${dc} ${loads}`,
+    dc,
     polled((options) => client.peek().call("GET /v1/peerings", options)),
   );
   const common = {
     dc,
     isWritable: useAllowed("peering", "", "write"),
-    reload: () => setLoads(loads + 1),
   };
 
   if (value === undefined) {
@@ -118,7 +115,6 @@ function titleOf(peerings: readonly Peering[]): string {
 function List({
   dc,
   isWritable,
-  reload,
   peerings,
 }: PeeringProps & { readonly peerings: readonly Peering[] }) {
   const shown = peerings
@@ -132,8 +128,8 @@ function List({
         detail={PURPOSE}
         status={peerings.map((one) => stateOf(one)[0]).toSorted(compareStatus)[0] ?? "none"}
       >
-        {isWritable && <PeeringButton step="generate" onChanged={reload} />}
-        {isWritable && <PeeringButton step="establish" onChanged={reload} />}
+        {isWritable && <PeeringButton step="generate" />}
+        {isWritable && <PeeringButton step="establish" />}
       </PageHeader>
       <ClusterTabs />
       {needsFilter(peerings.length) && (
@@ -198,7 +194,6 @@ const agoText = (time: string | null): string =>
 function Details({
   dc,
   isWritable,
-  reload,
   peering,
 }: PeeringProps & { readonly peering: Peering }) {
   const { Name, Remote, StreamStatus, Meta } = peering;
@@ -207,12 +202,16 @@ function Details({
   const lists = [useServices(dc, Name, "Imported"), useServices(dc, Name, "Exported")];
   const serviceCount = lists.flatMap(({ value }) => value ?? []).length;
 
-  const remove = async (): Promise<void> => {
-    await client.peek().peering.delete(Name);
-    sayChanged(`Deleted the peering with ${Name}`);
-    open(hrefOf({ name: "peerings", dc, peer: "" }));
-    reload();
-  };
+  const remove = useAction("delete-peering", {
+    target: Name,
+    job: `delete the peering with ${Name}`,
+    async run(api) {
+      if ((await api.peering.get(Name))?.ID !== peering.ID) return refused("it no longer exists");
+      await api.peering.delete(Name);
+      return done(`Deleted the peering with ${Name}`);
+    },
+    onDone: () => open(hrefOf({ name: "peerings", dc, peer: "" })),
+  });
 
   return (
     <>
@@ -231,11 +230,10 @@ function Details({
           <PeeringButton
             step={isDialer ? "establish" : "generate"}
             existing={peering}
-            onChanged={reload}
           />
         )}
         {isWritable && (
-          <ConfirmButton action="Delete" object={Name} asksName run={remove}>
+          <ConfirmButton action={remove} verb="Delete" object={Name} asksName>
             <p>
               Both clusters delete the services they imported from each other. This cannot be
               undone.

@@ -1,6 +1,7 @@
 /** The callers that cause the most load. Recordings are limited, so it waits for a click. */
 import type { Top, TopCounts } from "@rollcall/client";
 import { useState } from "preact/hooks";
+import { describeError } from "../api/errors.ts";
 import { useAllowed } from "../api/permission.ts";
 import { client } from "../api/connection.ts";
 import { Card } from "../components/card.tsx";
@@ -61,7 +62,7 @@ export function TopCallers() {
       )}
       {result?.error && (
         <p class="field-error pad" role="alert">
-          {result.error.message}
+          Couldn't record the callers: {describeError(result.error)}
         </p>
       )}
       {result?.top && <CallerTable by={result.by} top={result.top} />}

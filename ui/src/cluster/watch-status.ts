@@ -15,6 +15,7 @@ import {
   type ClusterStatus,
 } from "../api/cluster-status.ts";
 import { client, connection, datacenter } from "../api/connection.ts";
+import { describeError } from "../api/errors.ts";
 import { createFactReader, READING_MAX_MS } from "./fact-reader.ts";
 import { token } from "../api/token.ts";
 
@@ -118,7 +119,7 @@ async function readNames(): Promise<Fact<readonly string[]>> {
   try {
     return { value: (await client.peek().catalog.datacenters()).toSorted(), isPartial: false };
   } catch (error) {
-    return { error: (error as Error).message };
+    return { error: describeError(error) };
   }
 }
 

@@ -27,6 +27,19 @@ const CLUSTER = sources("agent gossip platform raft rpc server tls");
 const APPS = sources("checks cli/run cli/forward forward run status");
 const PACKAGES = ["Dockerfile", "bin/", "packaging/", "scripts/build/", "scripts/release/"];
 
+const UI = "test/interop/ui/";
+const UI_SUBJECTS = ["client/", "ui/", ...sources("http status")];
+
+/**
+ * Whether a browser test runs on the cluster that `UI_SETTING` selects. The other files build the
+ * cluster that is their subject, such as the demo, a federation, or one with failing servers.
+ */
+const followsSetting = (path: string): boolean =>
+  path.startsWith(UI) &&
+  /\b(?:startUiAgents|startUiCluster|LargeCluster\.start)\(/.test(
+    readFileSync(new URL(`../../${path}`, import.meta.url), "utf8"),
+  );
+
 /** Each platform needs both cores, so each has a part of its own. */
 const PLATFORMS: Readonly<Record<string, readonly string[]>> = {
   docker: [...PACKAGES, ...sources("agent platform")],
@@ -202,11 +215,15 @@ export const PART_ROWS: readonly Row[] = [
     files: ["test/interop/programs/"],
     subjects: ["docs/develop/", ...sources("dns http server/endpoints"), ...APPS],
   },
-  {
-    name: "ui",
-    files: ["test/interop/ui/"],
-    subjects: ["client/", "ui/", ...sources("http status")],
-  },
+  { name: "ui", files: [UI], subjects: UI_SUBJECTS },
+  ...["secure", "consul", "week"].map((setting) => ({
+    name: `ui-${setting}`,
+    files: listTestFiles()
+      .map(({ path }) => path)
+      .filter(followsSetting),
+    subjects: [UI, ...UI_SUBJECTS],
+    env: { UI_SETTING: setting },
+  })),
 ];
 
 /** Every part runs on the pinned release of Node, and uses a harness. */

@@ -35,3 +35,6 @@ export const filtersFor = (suite: Exclude<SuiteName, "quick">): string[] => [
   tagsOf(suite).join(" || "),
   ...filtersUpTo(suite),
 ];
+
+/** The start of the note of a test that is skipped on purpose. The reason follows. */
+export const INAPPLICABLE = "do not apply: ";

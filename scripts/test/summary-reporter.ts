@@ -3,12 +3,13 @@
  * expected failures, the failures, and `N passed, N failed, N skipped` as the last line.
  *
  * Vitest counts the tests that a filter leaves out as skipped. This summary does not, so "skipped"
- * means that the machine lacks something. Vitest also counts a known fault (`test.fails`) as
- * passed, whereas this summary names each one, and counts them by themselves.
+ * means that the machine lacks something, or that the test does not apply. Vitest also counts a
+ * known fault (`test.fails`) as passed, whereas this summary names each one, and counts them by
+ * themselves.
  */
 import { createTagsFilter } from "@vitest/runner/utils";
 import { DefaultReporter, type TestCase, type TestModule } from "vitest/node";
-import { SUITE_NAMES, suiteOfTags } from "./suite-tags.ts";
+import { INAPPLICABLE, SUITE_NAMES, suiteOfTags } from "./suite-tags.ts";
 
 export interface SummaryOptions {
   /** Whether to print only the test files that fail. */
@@ -62,7 +63,8 @@ function classifyFiltered({ project, tags, fullName }: TestCase): Outcome | unde
 }
 
 function classifyTest(test: TestCase, isStrict: boolean): Outcome {
-  const { state, errors } = test.result();
+  const result = test.result();
+  const { state, errors } = result;
   const file = test.module.relativeModuleId;
   const title = `${file}: ${test.fullName}`;
   if (state === "passed") {
@@ -73,6 +75,10 @@ function classifyTest(test: TestCase, isStrict: boolean): Outcome {
   const filtered = classifyFiltered(test);
   if (filtered !== undefined) return filtered;
   if (state === "pending") return failure(title, "has no result; its process may have crashed");
+
+  if (result.state === "skipped" && result.note?.startsWith(INAPPLICABLE)) {
+    return { kind: "skipped", text: result.note };
+  }
 
   const needs = test.tags.filter((tag) => !OTHER_TAGS.includes(tag)).join(", ");
   const reason = needs === "" ? `in ${file}` : `need ${needs}`;

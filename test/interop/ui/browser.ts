@@ -14,6 +14,7 @@ import {
   type Page,
 } from "playwright-core";
 import { DEADLINE_MS, findProgram } from "../harness/index.ts";
+import { loginTokens, TAB_OPTIONS } from "./settings/setting.ts";
 
 /** Path of the browser; "" if it is not installed. */
 export const CHROMIUM = findProgram("chromium") ?? "";
@@ -46,7 +47,9 @@ export async function openPage(
   origin: string,
   options: BrowserContextOptions = {},
 ): Promise<CheckedPage> {
-  const context = await browser.newContext({ viewport: SIZES.desktop, ...options });
+  const context = await browser.newContext({ viewport: SIZES.desktop, ...TAB_OPTIONS, ...options });
+  const token = loginTokens.get(origin);
+  if (token) await context.addInitScript(`sessionStorage.setItem("rollcall-token", "${token}")`);
   const page = await context.newPage();
   page.setDefaultTimeout(DEADLINE_MS);
   const faults: string[] = [];

@@ -4,9 +4,9 @@
  */
 import type { Browser, Page } from "playwright-core";
 import { expect } from "vitest";
-import type { AgentProcess } from "../harness/index.ts";
-import { startMeshAgent } from "../mesh/mesh-agent.ts";
+import type { AgentProcess, Cluster } from "../harness/index.ts";
 import { accessibilityFaults, openPage, screenshot, SIZES, type CheckedPage } from "./browser.ts";
+import { startUiAgents } from "./settings/start-agents.ts";
 
 const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
 const WINDOW = { width: 1360, height: 900 };
@@ -28,18 +28,21 @@ export const FOLDER = "platform/ingest-canary/";
 export const keyName = (at: number): string => `reconciliation-batch-size-eu-west-1-shard-${at}`;
 
 export class LargeCluster implements AsyncDisposable {
+  readonly #agents: Cluster;
   readonly #agent: AgentProcess;
   readonly #browser: Browser;
 
-  private constructor(agent: AgentProcess, browser: Browser) {
-    this.#agent = agent;
+  private constructor(agents: Cluster, browser: Browser) {
+    this.#agents = agents;
+    this.#agent = agents.agent(SERVER);
     this.#browser = browser;
   }
 
   /** Starts a server without services and keys. */
   static async start(browser: Browser, hcl = ""): Promise<LargeCluster> {
     const flags = [`-hcl=${ACLS}\n${hcl}`];
-    return new LargeCluster(await startMeshAgent({ name: SERVER, token: "root", flags }), browser);
+    const { agents } = await startUiAgents({ name: SERVER, isDev: true, token: "root", flags });
+    return new LargeCluster(agents, browser);
   }
 
   /** @param request such as `PUT kv/a` */
@@ -112,7 +115,7 @@ export class LargeCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#agent[Symbol.asyncDispose]();
+    await this.#agents[Symbol.asyncDispose]();
   }
 }
 

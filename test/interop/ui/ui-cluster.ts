@@ -1,5 +1,6 @@
 /** A small cluster with typical problems, for the tests and the screenshots of the web UI. */
-import { eventually, startCluster, type AgentProcess } from "../harness/index.ts";
+import { eventually, type AgentProcess } from "../harness/index.ts";
+import { startUiAgents } from "./settings/start-agents.ts";
 
 export interface UiCluster {
   /** Such as `http://127.1.1.101:8500`. */
@@ -39,8 +40,7 @@ const USUAL: readonly string[] =
  * agent as failed too early.
  */
 export async function startUiCluster(): Promise<UiCluster> {
-  const agents = await startCluster({ clients: [{ name: "web-17" }], serverFlags: ["-ui"] });
-  const server = agents.agent("s1");
+  const { agents, agent: server } = await startUiAgents({ name: "s1", clients: ["web-17"] });
   const cluster: UiCluster = {
     origin: `http://${server.address}:8500`,
     put: (path, body) => send("PUT", server, path, body),

@@ -1,0 +1,53 @@
+/**
+ * Checks that the setting of the browser tests is what its name says, as seen from the UI.
+ *
+ * @module-tag chromium
+ * @module-tag nightly
+ */
+import type { Page } from "playwright-core";
+import { expect, onTestFinished, test } from "vitest";
+import type { AgentProcess } from "../harness/index.ts";
+import { openBrowser, openPage, screenshot } from "./browser.ts";
+import { SETTING, type Setting } from "./settings/setting.ts";
+import { startUiAgents } from "./settings/start-agents.ts";
+
+type Check = (page: Page, ui: string, agent: AgentProcess) => Promise<void>;
+
+const CHECKS: Readonly<Record<Setting, Check>> = {
+  async plain(page, ui) {
+    await page.goto(`${ui}/cluster`);
+    await page.getByText("The servers do not use certificates").waitFor();
+  },
+  async secure(page, ui) {
+    await page.goto(`${ui}/cluster`);
+    await page.getByText(/^The certificate for s1 expires in/).waitFor();
+    await page.goto(`${ui}/acls/tokens`);
+    await page.getByText("your token").waitFor();
+  },
+  async consul(page, ui) {
+    await page.goto(`${ui}/cluster`);
+    await page.getByText("Still on Consul: consul-server").waitFor();
+    await page.getByText("Rollcall runs on 1 of 1 client.").waitFor();
+  },
+  async week(page, ui, agent) {
+    const { WEEK_KEY, WEEK_WALL_MS } = await import("./settings/recorded-week.ts");
+    const history = await agent.request("/v1/history?limit=1000");
+    const { Changes } = history.json() as { Changes: { Time: string }[] };
+    const times = Changes.map(({ Time }) => Date.parse(Time));
+    expect(times).toEqual(expect.arrayContaining([...WEEK_WALL_MS]));
+
+    await page.goto(`${ui}/changes?filter=${WEEK_KEY}&since=168h`);
+    await page.getByText(/^\w+ \d+ 23:59$/).first().waitFor();
+    await page.getByText("00:00:00").first().waitFor();
+  },
+};
+
+test(`the ${SETTING} setting is in effect`, async () => {
+  const [{ agent }, browser] = await Promise.all([startUiAgents({ name: "s1" }), openBrowser()]);
+  onTestFinished(() => browser.close());
+  const origin = `http://${agent.address}:8500`;
+  await using opened = await openPage(browser, origin);
+  await CHECKS[SETTING](opened.page, `${origin}/ui/dc1`, agent);
+  await screenshot(opened.page, `setting-${SETTING}`);
+  expect(opened.faults).toEqual([]);
+});

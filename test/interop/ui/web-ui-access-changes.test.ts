@@ -79,7 +79,10 @@ test("keeps a new policy after Esc and another page, and asks before a reload", 
   await page.getByLabel("Name").fill("drafted");
   await rulesOf(page).fill(RULES);
   for (const key of ["Escape", "Escape"]) await page.keyboard.press(key);
-  await page.getByRole("link", { name: /^Access/ }).first().click();
+  await page
+    .getByRole("link", { name: /^Access/ })
+    .first()
+    .click();
   await page.getByRole("link", { name: /^Policies/ }).click();
   await page.getByRole("link", { name: "New policy" }).click();
   expect(await editorText(rulesOf(page))).toBe(RULES);
@@ -245,7 +248,10 @@ test("the Cluster page of a secondary datacenter has no negative lag, and one ad
   await using opened = await visit("dc2/cluster");
   const { page, faults } = opened;
   await page.getByText("Not needed for temporary data").first().waitFor();
-  await page.getByText(/^from dc1, /).first().waitFor();
+  await page
+    .getByText(/^from dc1, /)
+    .first()
+    .waitFor();
   await screenshot(page, "cluster-secondary", { fullPage: true });
   expect(await page.getByRole("main").innerText()).not.toMatch(/lag -|Set up backups/);
   expect(faults).toEqual([]);

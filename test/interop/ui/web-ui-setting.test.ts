@@ -36,8 +36,11 @@ const CHECKS: Readonly<Record<Setting, Check>> = {
     const times = Changes.map(({ Time }) => Date.parse(Time));
     expect(times).toEqual(expect.arrayContaining([...WEEK_WALL_MS]));
 
-    await page.goto(`${ui}/changes?filter=${WEEK_KEY}&since=168h`);
-    await page.getByText(/^\w+ \d+ 23:59$/).first().waitFor();
+    await page.goto(`${ui}/changes?filter=${WEEK_KEY}&since=30d`);
+    await page
+      .getByText(/^\w+ \d+ 23:59$/)
+      .first()
+      .waitFor();
     await page.getByText("00:00:00").first().waitFor();
   },
 };

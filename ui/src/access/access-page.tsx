@@ -85,10 +85,7 @@ function AccessTabs({ page }: { readonly page: Extract<Page, { name: "access" }>
   const { dc, section } = page;
   const [loads, setLoads] = useState(0);
   const { value: lists, error } = useLoaded(readLists, String(loads));
-  const { value: own } = useLoaded(
-    () => readOwnToken(client.peek(), token.peek()),
-    String(loads),
-  );
+  const { value: own } = useLoaded(() => readOwnToken(client.peek(), token.peek()), String(loads));
   const mayWrite = useAllowed("acl", "", "write");
   if (lists === undefined && error === undefined) return <Loading title="Access" />;
 

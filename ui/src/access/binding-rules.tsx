@@ -48,7 +48,9 @@ export function BindingRules({
   mayWrite,
 }: Readonly<{ method: string; mayWrite: boolean }>) {
   const [edited, setEdited] = useState<ACLBindingRule | undefined>(undefined);
-  const { value, error } = usePolled((api, options) => readRules(api, method, options), { everyMs: POLL_MS });
+  const { value, error } = usePolled((api, options) => readRules(api, method, options), {
+    everyMs: POLL_MS,
+  });
   const targets = value?.targets ?? {};
   const write = { disabled: writeObstacle.value !== "", title: writeObstacle.value };
 
@@ -96,7 +98,9 @@ export function BindingRules({
           </li>
         ))}
       </ul>
-      {edited !== undefined && <RuleDialog rule={edited} targets={targets} close={() => setEdited(undefined)} />}
+      {edited !== undefined && (
+        <RuleDialog rule={edited} targets={targets} close={() => setEdited(undefined)} />
+      )}
     </Card>
   );
 }
@@ -213,7 +217,9 @@ function RuleDialog({ rule: stored, targets, close }: RuleProps & { readonly clo
         <ActionProblem action={save} />
         {theirs !== undefined && (
           <div class="finding">
-            <BindingSentence rule={theirs}>{"If you save again, you replace this version: "}</BindingSentence>
+            <BindingSentence rule={theirs}>
+              {"If you save again, you replace this version: "}
+            </BindingSentence>
             <small>{theirs.Description}</small>
           </div>
         )}

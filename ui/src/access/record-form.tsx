@@ -79,12 +79,12 @@ export function RecordForm({ opened, ownId, obstacle }: RecordFormProps) {
   const [isReviewing, setReviewing] = useState(false);
   const [problem, setProblem] = useState("");
 
-  const apply = (current: AccessRecord): AccessRecord => ({
+  const apply = (current: AccessRecord) => ({
     ...current,
     ...fieldsOfDraft(kind, edited, isNew ? undefined : current),
     ...(scope.isLocal && { Local: true }),
     ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
-  });
+  }) as AccessRecord;
   let stored = record;
   const save = useAction("save-acl-record", {
     target: `${kind}/${id}`,
@@ -292,7 +292,10 @@ function ScopeFields({
     <>
       <label>
         Expires
-        <select value={scope.lifetime} onChange={(event) => change({ ...scope, lifetime: event.currentTarget.value })}>
+        <select
+          value={scope.lifetime}
+          onChange={(event) => change({ ...scope, lifetime: event.currentTarget.value })}
+        >
           {Object.entries(LIFETIMES).map(([value, text]) => (
             <option key={value} value={value}>
               {text}

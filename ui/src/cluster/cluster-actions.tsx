@@ -29,7 +29,12 @@ export function TransferLeadership({ health }: { readonly health: OperatorHealth
   });
   if (leader === undefined || healthy.length < 2) return null;
   return (
-    <ConfirmButton action={transfer} verb="Transfer leadership" object={`from ${leader.Name}`} isPlain>
+    <ConfirmButton
+      action={transfer}
+      verb="Transfer leadership"
+      object={`from ${leader.Name}`}
+      isPlain
+    >
       <p>Another server becomes the leader. Writes pause during the transfer but don't fail.</p>
     </ConfirmButton>
   );

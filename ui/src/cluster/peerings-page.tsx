@@ -191,11 +191,7 @@ function FirstPeering() {
 const agoText = (time: string | null): string =>
   time ? `${duration(Math.max(0, wallMs() - parseTimeMs(time)))} ago` : "";
 
-function Details({
-  dc,
-  isWritable,
-  peering,
-}: PeeringProps & { readonly peering: Peering }) {
+function Details({ dc, isWritable, peering }: PeeringProps & { readonly peering: Peering }) {
   const { Name, Remote, StreamStatus, Meta } = peering;
   const addresses = peering.PeerServerAddresses ?? [];
   const isDialer = addresses.length > 0;
@@ -227,10 +223,7 @@ function Details({
           Edit exports
         </a>
         {isWritable && (
-          <PeeringButton
-            step={isDialer ? "establish" : "generate"}
-            existing={peering}
-          />
+          <PeeringButton step={isDialer ? "establish" : "generate"} existing={peering} />
         )}
         {isWritable && (
           <ConfirmButton action={remove} verb="Delete" object={Name} asksName>

@@ -1,6 +1,12 @@
 /** The side cards of the Cluster page: migration from Consul, storage, backups and replication. */
 import type { BackupStatus, Member } from "@rollcall/client";
-import { backupVerdict, durationMsOf, quotaVerdict, replicationVerdict, type Topic } from "../../../src/status/index.ts";
+import {
+  backupVerdict,
+  durationMsOf,
+  quotaVerdict,
+  replicationVerdict,
+  type Topic,
+} from "../../../src/status/index.ts";
 import { clusterStatus, ICONS } from "../api/cluster-status.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";

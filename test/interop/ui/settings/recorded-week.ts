@@ -33,7 +33,11 @@ export async function recordWeek({ name, flags = [], token = "" }: UiAgentOption
   );
 
   const { kv, catalog } = new Client({ address: `http://${address}:8500`, token });
-  await eventually(`${name} accepts writes`, () => kv.put(WEEK_KEY, "0"), () => true);
+  await eventually(
+    `${name} accepts writes`,
+    () => kv.put(WEEK_KEY, "0"),
+    () => true,
+  );
   const node = { Node: "archive-1", Address: "127.0.0.1" };
   for (const [at, wallMs] of WEEK_WALL_MS.entries()) {
     nowWallMs = wallMs;

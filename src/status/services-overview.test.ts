@@ -127,3 +127,11 @@ test("the heading says so if all services are healthy, or none exists", () => {
   expect(title(["a Passing 1", "b Passing 1"])).toBe("All 2 services are healthy");
   expect(title([])).toBe("No services are registered");
 });
+
+test("a node in maintenance is named as the cause for its services", () => {
+  const summary = state(["web Maintenance 1"], ["a _node_maintenance critical"], { a: ["web"] });
+  expect(overviewOf(summary).all.get("web")).toMatchObject({
+    reason: "Node a is in maintenance: refused",
+    reasonWithoutOutput: "Node a is in maintenance",
+  });
+});

@@ -321,6 +321,9 @@ function reasonsOf({ Name, Crashes }: ServiceState, cause: FailingCheck | undefi
 
 function causeText(check: FailingCheck, service: string): string {
   const { Node, ServiceName } = check;
+  if (ServiceName === undefined && isMaintenanceCheck(check)) {
+    return [`Node ${Node} is in maintenance`, reasonOf(check)].filter(Boolean).join(": ");
+  }
   if (ServiceName === service || isUnreachable(check) || isMaintenanceCheck(check)) {
     return reasonOf(check);
   }

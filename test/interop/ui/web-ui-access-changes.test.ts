@@ -74,16 +74,12 @@ async function confirm(page: Page, verb: "Create" | "Save"): Promise<void> {
 }
 
 test("keeps a new policy after Esc and another page, and asks before a reload", async () => {
-  await using opened = await visit("dc1/acls/policies/create");
+  await using opened = await visit("dc1/acls/policies");
   const { page, faults } = opened;
+  await page.getByRole("link", { name: "New policy" }).click();
   await page.getByLabel("Name").fill("drafted");
   await rulesOf(page).fill(RULES);
   for (const key of ["Escape", "Escape"]) await page.keyboard.press(key);
-  await page
-    .getByRole("link", { name: /^Access/ })
-    .first()
-    .click();
-  await page.getByRole("link", { name: /^Policies/ }).click();
   await page.getByRole("link", { name: "New policy" }).click();
   expect(await editorText(rulesOf(page))).toBe(RULES);
   const asked = page.waitForEvent("dialog").then((dialog) => dialog.dismiss());

@@ -100,7 +100,9 @@ test.for(["dc1", "dc2"])("after a conflict in %s, keeps both edits of a policy",
   await replicated(path);
   await using opened = await visit(`${dc}/${path.replace("acl/policy", "acls/policies")}`);
   const { page, faults } = opened;
-  await rulesOf(page).fill(RULES);
+  await rulesOf(page).press("Control+End");
+  await page.keyboard.insertText(` ${RULES}`);
+  const mine = `acl = "read" ${RULES}`;
   await click(page, "Review");
   const theirs = { Name, Description: "theirs", Rules: 'operator = "read"' };
   await send(`PUT ${path}`, theirs);
@@ -108,13 +110,13 @@ test.for(["dc1", "dc2"])("after a conflict in %s, keeps both edits of a policy",
 
   await page.getByText("Someone else changed this policy while you were editing it.").waitFor();
   expect(await send(`GET ${path}`)).toMatchObject(theirs);
-  expect(await editorText(rulesOf(page))).toBe(RULES);
+  expect(await editorText(rulesOf(page))).toBe(mine);
   await screenshot(page, "policy-conflict");
   await click(page, "Review");
   await inDialog(page, '-   operator = "read"');
   await click(page, "Save");
   await page.getByText(`Saved policy ${Name}`, { exact: true }).waitFor();
-  expect(await send(`GET ${path}`)).toMatchObject({ Description: "theirs", Rules: RULES });
+  expect(await send(`GET ${path}`)).toMatchObject({ Description: "theirs", Rules: mine });
   expect(faults).toEqual([]);
 });
 

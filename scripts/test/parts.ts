@@ -221,6 +221,8 @@ export const PART_ROWS: readonly Row[] = [
     files: listTestFiles()
       .map(({ path }) => path)
       .filter(followsSetting),
+    // Consul's servers record neither a history nor usage.
+    except: setting === "consul" ? [`${UI}web-ui-history`, `${UI}web-ui-usage`] : [],
     subjects: [UI, ...UI_SUBJECTS],
     env: { UI_SETTING: setting },
   })),

@@ -120,14 +120,19 @@ test.for(["dc1", "dc2"])("after a conflict in %s, keeps both edits of a policy",
   expect(faults).toEqual([]);
 });
 
-test("leaves the line ends of a policy's rules alone when its description changes", async () => {
+test("leaves the line ends of a policy's rules alone", async () => {
   const Rules = `${RULES}\r\nacl = "read"\r\n`;
   const { ID } = await send("PUT acl/policy", { Name: "windows", Rules });
   await using opened = await visit(`dc1/acls/policies/${ID}`);
   await opened.page.getByLabel("Description").fill("From Notepad");
+  await rulesOf(opened.page).press("Control+End");
+  await opened.page.keyboard.insertText("# end");
   await confirm(opened.page, "Save");
   await opened.page.getByText("Saved policy windows", { exact: true }).waitFor();
-  expect(await send(`GET acl/policy/${ID}`)).toMatchObject({ Description: "From Notepad", Rules });
+  expect(await send(`GET acl/policy/${ID}`)).toMatchObject({
+    Description: "From Notepad",
+    Rules: `${Rules}# end`,
+  });
 });
 
 test.for([

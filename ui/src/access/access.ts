@@ -139,8 +139,7 @@ export function draftOfRecord(record: AccessRecord): AccessDraft {
     services: (record.ServiceIdentities ?? []).map(serviceText).join("\n"),
     nodes: (record.NodeIdentities ?? []).map(nodeText).join("\n"),
     datacenters: (record.Datacenters ?? []).join(","),
-    // The editor would replace carriage returns, which would look like an edit.
-    rules: (record.Rules ?? "").replace(/\r\n?/g, "\n"),
+    rules: record.Rules ?? "",
     type: record.Type ?? "oidc",
     displayName: record.DisplayName ?? "",
     lifetime: record.MaxTokenTTL ?? "",
@@ -191,8 +190,8 @@ export function listFault({ datacenters, services, nodes }: AccessDraft): string
 }
 
 /**
- * Returns the fields of the API that differ from `stored`. The others are left out, because their
- * text may not have all of their bytes. Hidden secrets come from `stored`.
+ * Returns the fields of the API that differ from `stored`. The others are left out, so that they
+ * stay exactly as they are. Hidden secrets come from `stored`.
  *
  * @param stored undefined for a new record, which gets all fields of its kind
  */
@@ -230,7 +229,7 @@ export function draftText(kind: AccessKind, typed: AccessDraft): string {
     .map((field) => {
       const { label, isMultiline } = ACCESS_FIELDS[field];
       const value = draft[field].trim();
-      return isMultiline ? `${label}:\n${value.replace(/^/gm, "  ")}` : `${label}: ${value}`;
+      return isMultiline ? `${label}:\n  ${value.replaceAll("\n", "\n  ")}` : `${label}: ${value}`;
     })
     .join("\n");
 }

@@ -79,12 +79,13 @@ export function RecordForm({ opened, ownId, obstacle }: RecordFormProps) {
   const [isReviewing, setReviewing] = useState(false);
   const [problem, setProblem] = useState("");
 
-  const apply = (current: AccessRecord) => ({
-    ...current,
-    ...fieldsOfDraft(kind, edited, isNew ? undefined : current),
-    ...(scope.isLocal && { Local: true }),
-    ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
-  }) as AccessRecord;
+  const apply = (current: AccessRecord) =>
+    ({
+      ...current,
+      ...fieldsOfDraft(kind, edited, isNew ? undefined : current),
+      ...(scope.isLocal && { Local: true }),
+      ...(scope.lifetime !== "" && { ExpirationTTL: scope.lifetime }),
+    }) as AccessRecord;
   let stored = record;
   const save = useAction("save-acl-record", {
     target: `${kind}/${id}`,

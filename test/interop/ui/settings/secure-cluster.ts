@@ -1,4 +1,4 @@
-/** A cluster with the files of `rollcall secure init`: TLS, gossip encryption and ACLs that deny. */
+/** A cluster from `rollcall secure init`, with TLS, gossip encryption and ACLs that deny. */
 import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import {

@@ -150,6 +150,23 @@ test("folds the keys of a recursive delete or of a large transaction into one li
   expect(cut).toMatchObject([{ text: "at least 2 keys deleted" }]);
 });
 
+const summary = (Index: number) => [change(Index, { Kind: "key", Name: "app/", Count: 84 })];
+const entryDeletion = (Index: number) => [
+  change(Index, { Kind: "config-entry", Action: "deleted", Name: "mesh/mesh" }),
+];
+
+test.each([
+  ["a folder", [deletes(2, true, "a/3", "a/4"), deletes(1, true, "a/1", "a/2")]],
+  ["a key", [deletes(2, false, "a"), deletes(1, false, "a")]],
+  ["the keys of a move", [summary(2), summary(1)]],
+  ["a config entry", [entryDeletion(2), entryDeletion(1)]],
+])("gives each of two requests that delete %s its own line", (_, requests) => {
+  expect(changeLines({ changes: requests.flat() }, "dc1")).toMatchObject([
+    { index: 2, count: 1, canUndo: true },
+    { index: 1, count: 1, canUndo: true },
+  ]);
+});
+
 test("finds a key in a line that stands for many keys", () => {
   const grouped = change(2, { Kind: "key", Action: "deleted", Name: "shop/", Count: 500 });
   const lines = changeLines({ changes: [grouped, ...deletes(1, true, "a/Host", "a/b")] }, "dc1");

@@ -125,6 +125,13 @@ export function authorOf(change: StateChange): string {
  */
 const FOLD_MS = 10_000;
 
+/**
+ * Returns whether a change needs its own line, because it has its own undo. Two such requests can
+ * look equal, and yet have destroyed different keys or values.
+ */
+const standsAlone = (change: StateChange): boolean =>
+  canUndo(change) && (change.Action === "deleted" || Boolean(change.Count));
+
 /** A transaction with more keys is one line. */
 const SEPARATE_KEYS_MAX = 5;
 
@@ -201,6 +208,7 @@ export function changeLines(
       author,
       edit,
       Count,
+      standsAlone(change) ? change.Index : 0,
     ].join("\0");
 
     const atMs = parseTimeMs(change.Time ?? "");
@@ -276,7 +284,7 @@ type Description = Pick<
   "group" | "status" | "subject" | "node" | "text" | "detail" | "page"
 >;
 
-function describe(change: StateChange, dc: string): Description {
+function describe(change: FoldedChange, dc: string): Description {
   const { Kind, Action, Name, Node = "", Service = "", ServiceID = "", Count = 0 } = change;
   const plain = { status: undefined, subject: Name, text: Action, detail: "", page: undefined };
   // The summary of a heavy writer's changes has only a prefix of their names, so it leads to no
@@ -327,17 +335,20 @@ function describe(change: StateChange, dc: string): Description {
         text: `node ${REGISTRATIONS[Action] ?? Action}`,
         page: { name: "node", dc, node: Name },
       };
-    case "key":
+    case "key": {
+      // The history reports a mix of writes and deletions, such as a move, as `changed`.
+      const verb = Action === "changed" && !change.keys ? "written or deleted" : Action;
       return {
         ...plain,
         group: "keys",
         subject: Name || "Several folders",
         text:
           Count > 1
-            ? `${Count.toLocaleString("en")} keys ${Action}`
+            ? `${Count.toLocaleString("en")} keys ${verb}`
             : `key ${Action === "changed" ? "written" : Action}`,
         page: { name: "kv", dc, path: Count > 1 ? Name.replace(/[^/]*$/, "") : Name },
       };
+    }
     case "session": {
       const text = `session ${Action === "deleted" ? "ended" : Action}`;
       return { ...plain, group: "sessions", text, detail: `on ${Node}`, page: nodePage(dc, Node) };

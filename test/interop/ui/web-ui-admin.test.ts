@@ -179,7 +179,7 @@ describe("web UI for administrators", () => {
       await click(page, /^Save/);
     };
     await save("maybe");
-    await shows(page, /Not saved: .*Action must be set to 'allow' or 'deny'/);
+    await shows(page, /Couldn't save .*Action must be set to 'allow' or 'deny'/);
     const Sources = [{ Name: "other", Action: "allow" }];
     await send("config", { Kind: "service-intentions", Name: "pay", Sources });
     await heading(page, "This entry was changed while you were editing it");

@@ -274,7 +274,7 @@ test("creates, runs, edits and deletes a query, and keeps another user's edit", 
   await page.getByLabel("Service", { exact: true }).fill("payments");
   await page.getByLabel("DNS TTL").fill("soon");
   await button("Create query").click();
-  await shows("Bad DNS TTL");
+  await shows("the DNS TTL must be a duration");
   await look("query-dialog");
   await page.getByLabel("DNS TTL").fill("10s");
   await button("Create query").click();
@@ -289,7 +289,7 @@ test("creates, runs, edits and deletes a query, and keeps another user's edit", 
   });
   await shows("Ignored checks");
   await button("Save").click();
-  await shows("Someone else changed this query.");
+  await shows("someone else changed this query");
   await button("Cancel").click();
   await button("Edit…").click();
   await button("Add dc2").click();

@@ -257,7 +257,7 @@ describe("web UI of the service mesh", () => {
     await expectCard("Upstreams", "db", "Denied by the shop → db intention");
     await api.config.delete("service-intentions", "db");
     await undo();
-    await page.getByText("Couldn't undo: Someone else changed this intention.").waitFor();
+    await page.getByText("Couldn't undo: intention db was changed later").waitFor();
   });
 
   test("shows a token with few rights what it may read, and what it lacks", async () => {

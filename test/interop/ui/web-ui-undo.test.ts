@@ -57,7 +57,8 @@ async function visit(path: string, token = "root"): Promise<void> {
 const dialog = (): Locator => page.getByRole("dialog");
 const button = (name: string | RegExp, within: Page | Locator = page): Locator =>
   within.getByRole("button", { name, exact: true });
-const shows = (text: string | RegExp) => page.getByText(text).filter({ visible: true }).first().waitFor();
+const shows = (text: string | RegExp) =>
+  page.getByText(text).filter({ visible: true }).first().waitFor();
 const undoMessage = (text: string) =>
   button("Undo", page.locator(".message", { hasText: text })).click();
 const keysUnder = async (prefix: string) => (await dc1.kv.list(prefix)).map(({ Key }) => Key);

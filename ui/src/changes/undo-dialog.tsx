@@ -2,72 +2,87 @@
  * The preview of an undo, or the reason why it is refused. The client makes the plan and the
  * writes.
  */
-import type { UndoPlan } from "@rollcall/client";
-import { useState } from "preact/hooks";
+import type { Client, UndoPlan } from "@rollcall/client";
+import { useAction } from "../api/action.ts";
+import { client, datacenter } from "../api/connection.ts";
+import { describeError } from "../api/errors.ts";
+import { useLoaded } from "../api/live-query.ts";
 import { useWriteObstacle } from "../api/permission.ts";
-import { client } from "../api/connection.ts";
-import { reloadQueries, useLoaded } from "../api/live-query.ts";
-import { setQueryValue } from "../navigation/location.ts";
+import { resultOfPlan } from "../api/result.ts";
+import { hrefOf, setQueryValue } from "../navigation/location.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { shellWord } from "../components/command-line.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
-import { countOf } from "../components/count-of.ts";
-import { problemOf } from "../api/problem-of.ts";
+import { findEntryOwner } from "../mesh/entry-owner.ts";
 import { writeNeedOf } from "./changes.ts";
-import { planUndo } from "./undo-plan.ts";
+import { describeSkipped, objectOf, planUndo } from "./undo-plan.ts";
 import { ValueDiff } from "../values/value-view.tsx";
-import { sayChanged } from "../components/messages.tsx";
 
 const [SHOWN_MAX, OPEN_MAX] = [20, 3];
 const close = (): void => setQueryValue("undo", "");
 
-export function UndoDialog({
-  index,
-  folder,
-}: Readonly<{ index: number; folder: string | undefined }>) {
-  const api = client.value;
-  const { value: plan, error } = useLoaded(
-    () => planUndo(api.planner, index, folder),
-    String(index),
-  );
-  const [state, setState] = useState<"ready" | "writing" | Error>("ready");
-  const steps = plan?.steps ?? [];
-  const leftOut = plan?.leftOut ?? [];
-  const obstacle = useWriteObstacle(steps.map(({ kind, name }) => writeNeedOf(kind, name)));
-  const object =
-    steps.length === 1 ? steps[0]?.name : `${steps.length.toLocaleString("en")} records`;
+type UndoDialogProps = Readonly<{ index: number; folder: string | undefined }>;
 
-  const undo = async (confirmed: UndoPlan): Promise<void> => {
-    setState("writing");
-    try {
-      const result = await api.planner.apply(confirmed);
-      const problem = problemOf(result);
-      if (problem !== undefined) {
-        throw new Error(`Reverted ${countOf(result.done.length, "record")}, but ${problem}`);
-      }
-      sayChanged(`Undid the change to ${object}`);
-      close();
-    } catch (failure) {
-      setState(failure as Error);
-    }
-    reloadQueries();
-  };
+/** Returns the plan, or else the primary datacenter if the change is a copy of one made there. */
+async function readPreview(api: Client, dc: string, { index, folder }: UndoDialogProps) {
+  const plan = await planUndo(api.planner, index, folder);
+  const entries = plan.steps.filter(({ kind }) => kind === "config-entry" || kind === "intention");
+  const owner = entries.length > 0 ? await findEntryOwner(api, dc) : dc;
+  return owner === dc ? { plan } : { owner };
+}
+
+function titleOf(plan: UndoPlan, hasStarted: boolean): string {
+  if (plan.steps.length > 0) return `Undo the change to ${objectOf(plan)}?`;
+  if (plan.leftOut.length + plan.skipped.length === 0) return "This change has already been undone";
+  return `${hasStarted ? "The rest of this" : "This"} change cannot be undone`;
+}
+
+export function UndoDialog({ index, folder }: UndoDialogProps) {
+  const dc = datacenter.value;
+  const undo = useAction("undo-request", {
+    target: String(index),
+    job: "undo the change",
+    onDone: close,
+    async run({ planner }, confirmed: UndoPlan) {
+      const text = `Undid the change to ${objectOf(confirmed)}`;
+      const skipped = describeSkipped(confirmed);
+      return resultOfPlan(await planner.apply(confirmed), skipped ? `${text}. ${skipped}` : text);
+    },
+  });
+  // After a problem, a new plan has the rest of the job.
+  const { value, error } = useLoaded(
+    () => readPreview(client.peek(), dc, { index, folder }),
+    `${index} ${undo.problem?.id}`,
+  );
+  const { plan, owner } = value ?? {};
+  const { steps = [], leftOut = [], warnings = [] } = plan ?? {};
+  const obstacle = useWriteObstacle(steps.map(({ kind, name }) => writeNeedOf(kind, name)));
 
   const isSeries = plan !== undefined && plan.requests.length > 1;
   const command = isSeries ? `kv restore -recurse ${shellWord(folder ?? "")}` : `undo ${index}`;
-  const failure = state instanceof Error ? state : error;
+  const failure = error === undefined ? "" : describeError(error);
   const title =
-    error !== undefined || (steps.length === 0 && leftOut.length > 0)
-      ? "This change cannot be undone"
-      : plan === undefined
-        ? "Preparing the preview"
-        : steps.length === 0
-          ? "This change has already been undone"
-          : `Undo the change to ${object}?`;
+    plan !== undefined
+      ? titleOf(plan, undo.problem?.outcome === "partly-done")
+      : owner !== undefined
+        ? `Undo this change in ${owner}`
+        : error === undefined
+          ? "Preparing the preview"
+          : "This change cannot be undone";
 
   return (
     <Dialog title="Undo" class={steps.length > 0 ? "wide" : ""} onClose={close}>
       <DialogHeading text={title} close={close} />
+      {owner !== undefined && (
+        <p>
+          {dc} copies its config entries and intentions from the primary datacenter. Open{" "}
+          <a href={hrefOf({ name: "changes", dc: owner }, { kind: "config" })}>
+            Changes in {owner}
+          </a>
+          .
+        </p>
+      )}
       {steps.length > 0 && (
         <div class="diff-list">
           {steps.slice(0, SHOWN_MAX).map((step) => (
@@ -81,29 +96,26 @@ export function UndoDialog({
           )}
         </div>
       )}
-      <Findings texts={leftOut.slice(0, SHOWN_MAX).map(({ message }) => `Left out: ${message}.`)} />
-      {failure !== undefined && (
+      <Findings
+        texts={[
+          plan ? describeSkipped(plan, SHOWN_MAX) : "",
+          ...leftOut.slice(0, SHOWN_MAX).map(({ message }) => `Left out: ${message}.`),
+          ...(steps.length > 0 ? [...warnings, obstacle] : []),
+        ]}
+      />
+      {failure !== "" && (
         <p role="alert" class="field-error">
-          {failure.message.charAt(0).toUpperCase() + failure.message.slice(1)}
+          {failure.charAt(0).toUpperCase() + failure.slice(1)}
         </p>
       )}
+      <ActionProblem action={undo} />
       {plan !== undefined && steps.length > 0 && (
         <>
-          {["Undo never overwrites a later change.", ...plan.warnings].map((text) => (
-            <p key={text} class="detail">
-              {text}
-            </p>
-          ))}
-          <Findings texts={[obstacle]} />
+          <p class="detail">Undo never overwrites a later change.</p>
           <p class="actions">
-            <button
-              type="button"
-              class="primary"
-              disabled={state !== "ready" || obstacle !== ""}
-              onClick={() => void undo(plan)}
-            >
-              Undo
-            </button>
+            <ActionButton action={undo} args={[plan]} class="primary" disabled={obstacle !== ""}>
+              {plan.skipped.length > 0 ? "Undo the rest" : "Undo"}
+            </ActionButton>
             <button type="button" onClick={close}>
               Cancel
             </button>

@@ -35,3 +35,27 @@ test("reports the conditions that keep a route from working", () => {
   ];
   expect(new StoredEntry("tcp-route", { Status: { Conditions } }).problems).toEqual(["no gateway"]);
 });
+
+test.each([
+  [{ Kind: "service-defaults", Name: "a", Protocol: "htp" }, 1],
+  [
+    { Kind: "service-defaults", Name: "a", UpstreamConfig: { Overrides: [{ Protocol: "htp" }] } },
+    1,
+  ],
+  [{ Kind: "proxy-defaults", Config: { protocol: "htp" } }, 1],
+  [{ Kind: "service-defaults", Name: "a", Protocol: "HTTP2", Meta: { protocol: "htp" } }, 0],
+])("warns about the unknown protocols in %j", (entry, count) => {
+  expect(parseEntry(JSON.stringify(entry)).warnings).toHaveLength(count);
+});
+
+test("keeps the IDs of intentions, or warns that it removes them", () => {
+  const web = { Name: "web", Action: "allow" };
+  const legacy = { ...web, LegacyID: "1", LegacyMeta: { ticket: "7" } };
+  const entry = { Kind: "service-intentions", Name: "db", Sources: [legacy] };
+  const base = new StoredEntry("service-intentions", entry);
+  expect(parseEntry(base.text(), base)).toMatchObject({ fields: entry, keepsIds: true });
+
+  const added = parseEntry(JSON.stringify({ ...entry, Sources: [legacy, { Name: "api" }] }), base);
+  expect(added.fields).toEqual({ ...entry, Sources: [web, { Name: "api" }] });
+  expect(added).toMatchObject({ keepsIds: false, warnings: [expect.stringContaining("removes")] });
+});

@@ -1,9 +1,6 @@
-/**
- * Config entries: their kinds, their text without private keys, and writes that never overwrite
- * another change.
- */
-import type { Client, ConfigEntryInput, ConfigKind } from "@rollcall/client";
-import type { Version } from "../editor/drafts.ts";
+/** Config entries: their kinds, their text without private keys, and their likely mistakes. */
+import type { ConfigEntryInput, ConfigKind } from "@rollcall/client";
+import type { Version } from "../editor/edit.ts";
 
 interface KindInfo {
   readonly purpose: string;
@@ -118,11 +115,31 @@ interface StoredFields {
   readonly Status?: { readonly Conditions?: readonly Condition[] | null };
 }
 
+const PROTOCOL = /^(tcp|http|http2|grpc|)$/i;
+
+/** Returns the values of all `Protocol` fields, except in the parts whose keys are the user's. */
+function protocolsIn(value: unknown): readonly string[] {
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([field, inner]: [string, unknown]) => {
+    if (/^(meta|envoy_?extensions)$/i.test(field)) return [];
+    return /^protocol$/i.test(field) && typeof inner === "string" ? [inner] : protocolsIn(inner);
+  });
+}
+
+/** The servers check the protocols of gateways, but accept any protocol in the defaults. */
+const protocolWarnings = (kind: ConfigKind, fields: unknown): readonly string[] =>
+  [...new Set(kind.endsWith("-defaults") ? protocolsIn(fields) : [])]
+    .filter((name) => !PROTOCOL.test(name))
+    .map(
+      (name) =>
+        `"${name}" is not a protocol, so proxies treat it as tcp. Use tcp, http, http2 or grpc.`,
+    );
+
 export class StoredEntry implements Version {
   readonly kind: ConfigKind;
   readonly name: string;
   readonly ModifyIndex: number;
-  /** The reasons why the servers do not use a gateway or a route. */
+  /** Its likely mistakes, and the reasons why the servers do not use a gateway or a route. */
   readonly problems: readonly string[];
   /** The fields that users write, as JSON, with private keys. */
   readonly fullText: string;
@@ -132,9 +149,10 @@ export class StoredEntry implements Version {
     this.kind = kind;
     this.name = fields.Name ?? kind;
     this.ModifyIndex = ModifyIndex;
-    this.problems = (Status?.Conditions ?? [])
+    const refusals = (Status?.Conditions ?? [])
       .filter(({ Type, Status: status }) => status === (Type === "Conflicted" ? "True" : "False"))
       .map(({ Message }) => Message);
+    this.problems = [...refusals, ...protocolWarnings(kind, fields)];
     this.fullText = format({ Kind: kind, ...fields });
   }
 
@@ -149,6 +167,10 @@ export interface ParsedEntry {
   readonly kind: ConfigKind;
   readonly name: string;
   readonly fields: ConfigEntryInput<ConfigKind>;
+  /** Whether these are intentions that were created by ID, and can keep their IDs and metadata. */
+  readonly keepsIds: boolean;
+  /** Sentences that the user should read before the entry is saved. */
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -179,40 +201,30 @@ export function parseEntry(text: string, base?: StoredEntry): ParsedEntry {
   if (base !== undefined && (kind !== base.kind || name !== base.name)) {
     throw new Error('"Kind" and "Name" cannot be changed. Create another entry instead.');
   }
-  return { kind, name, fields: fields as ParsedEntry["fields"] };
+  const entry = { kind, name, fields: fields as ParsedEntry["fields"], keepsIds: false };
+  if (kind === "service-intentions") return { ...entry, ...parseIds(entry.fields, base) };
+  return { ...entry, warnings: protocolWarnings(kind, fields) };
 }
 
-export async function readEntry(
-  api: Client,
-  { kind, name }: Pick<ParsedEntry, "kind" | "name">,
-): Promise<StoredEntry | undefined> {
-  const entry = await api.config.get(kind, name);
-  return entry && new StoredEntry(kind, entry);
-}
+type Source = Readonly<{ LegacyID?: string; Peer?: string; Permissions?: readonly unknown[] }>;
 
-/**
- * Replaces the stored version `from` by `to`. Undefined stands for no entry.
- *
- * @returns a function that undoes it; undefined if `from` is no longer the stored version
- */
-export async function replaceEntry(
-  api: Client,
-  from: StoredEntry | undefined,
-  to: ParsedEntry | undefined,
-): Promise<(() => Promise<void>) | undefined> {
-  const options = { cas: from?.ModifyIndex ?? 0 };
-  const isReplaced =
-    to === undefined
-      ? from === undefined || (await api.config.delete(from.kind, from.name, options))
-      : await api.config.set(to.fields, options);
-  if (!isReplaced) return undefined;
-  const written = to && (await readEntry(api, to));
-  return async () => {
-    // The servers write the status of gateways and routes, which changes their index.
-    const current = written && (await readEntry(api, written));
-    const isSame = current?.fullText === written?.fullText;
-    if (!isSame || !(await replaceEntry(api, current, from && parseEntry(from.fullText)))) {
-      throw new Error("the entry has changed since then");
-    }
-  };
+/** Only an entry in which all intentions have an ID, and need nothing newer, can keep the IDs. */
+function parseIds(fields: ParsedEntry["fields"], base: StoredEntry | undefined) {
+  const { Sources, Meta } = fields as Readonly<{ Sources?: unknown; Meta?: object }>;
+  const sources = (Array.isArray(Sources) ? Sources : []) as readonly (Source | null)[];
+  const keepsIds =
+    base !== undefined &&
+    sources.length > 0 &&
+    Object.keys(Meta ?? {}).length === 0 &&
+    sources.every((one) => one?.LegacyID && !one.Peer && !one.Permissions?.length);
+  const isLegacy = (field: string): boolean => field.startsWith("Legacy");
+  if (keepsIds || !sources.some((one) => Object.keys(one ?? {}).some(isLegacy))) {
+    return { keepsIds, warnings: [] };
+  }
+
+  const kept = sources.map((one) =>
+    Object.fromEntries(Object.entries(one ?? {}).filter(([field]) => !isLegacy(field))),
+  );
+  const warning = "Saving removes the IDs and metadata of these intentions (the Legacy fields).";
+  return { fields: { ...fields, Sources: kept } as ParsedEntry["fields"], warnings: [warning] };
 }

@@ -1,5 +1,5 @@
 /** A config entry as JSON, and its editor. The servers validate each write. */
-import { ApiError, type Client, type ConfigKind } from "@rollcall/client";
+import { ApiError, type ConfigKind } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { commandLine } from "../components/command-line.ts";
 import {
@@ -8,23 +8,23 @@ import {
   hideNewKeys,
   isConfigKind,
   parseEntry,
-  readEntry,
-  replaceEntry,
   StoredEntry,
+  type ParsedEntry,
 } from "./config-entries.ts";
-import { client, writeObstacle } from "../api/connection.ts";
+import { replaceEntry } from "./entry-writes.ts";
 import { useAction } from "../api/action.ts";
-import { done, refused, type Result } from "../api/result.ts";
-import { draftOf, setDraft, type Draft, type Version } from "../editor/drafts.ts";
+import { client } from "../api/connection.ts";
+import { useDraft } from "../api/draft.ts";
+import { isEdited, type Edit } from "../editor/edit.ts";
 import { useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf, open } from "../navigation/location.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { shownTarget } from "../components/first-step.tsx";
-import { copy, sayChanged } from "../components/messages.tsx";
+import { copy } from "../components/messages.tsx";
 import { Failure, Loading, Notice, RequestButton } from "../components/states.tsx";
 import { LazyTextEditor, TextView } from "../editor/text-view.tsx";
 import { ruleOf } from "./entry-rule.ts";
-import { useAllowed, type WriteNeed } from "../api/permission.ts";
+import { useAllowed } from "../api/permission.ts";
 import type { Page } from "../navigation/routes.ts";
 import { PageHeader } from "../components/page-header.tsx";
 
@@ -50,29 +50,28 @@ interface EntryProps {
   readonly name: string;
 }
 
-/** Returns the permission that creates the entry in a text, or none while the text is invalid. */
-function needsOfText(text: string): readonly WriteNeed[] {
+/** Returns undefined while the text is invalid. Saving reports why. */
+function tryParse(text: string, base?: StoredEntry): ParsedEntry | undefined {
   try {
-    return [ruleOf(parseEntry(text), "write")];
+    return parseEntry(text, base);
   } catch {
-    return [];
+    return undefined;
   }
 }
 
 function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
-  const id = `config ${dc} ${kind}`;
-  const draft = draftOf(id) ?? { text: exampleOf(kind), base: undefined };
-
-  const create = async (api: Client, text: string): Promise<Result> => {
-    const entry = parseEntry(text);
-    const path = `${entry.kind}/${entry.name}`;
-    // The servers accept an equal entry with any index, and Undo would delete it.
-    const undo = !(await readEntry(api, entry)) && (await replaceEntry(api, undefined, entry));
-    if (!undo) throw new Error(`${path} already exists.`);
-    setDraft(id, undefined);
-    open(hrefOf({ name: "config-entry", dc, kind: entry.kind, entry: entry.name }));
-    return done(`Created ${path}`, () => undo().then(() => done("")));
-  };
+  const draft = useDraft(`new-entry/${kind}`, exampleOf(kind));
+  const parsed = tryParse(draft.value);
+  const create = useAction("create-entry", {
+    target: kind,
+    job: "create the entry",
+    needs: parsed ? [ruleOf(parsed, "write")] : [],
+    draft,
+    run: (api) => replaceEntry(api, dc, { from: undefined, to: parseEntry(draft.value) }),
+    onDone() {
+      if (parsed) open(hrefOf({ name: "config-entry", dc, kind: parsed.kind, entry: parsed.name }));
+    },
+  });
   const select = (selected: string): void =>
     open(hrefOf({ name: "config-entry", dc, kind: selected, entry: "" }));
 
@@ -94,13 +93,15 @@ function NewEntry({ dc, kind }: Omit<EntryProps, "name">) {
           </select>
         </label>
       </div>
-      <EntryEditor
-        id={id}
+      <LazyTextEditor
+        noun="entry"
         name="the new entry"
-        draft={draft}
-        needs={needsOfText(draft.text)}
+        edit={{ text: draft.value, base: undefined }}
+        setEdit={(edit) => (edit ? draft.set(edit.text) : draft.discard())}
         current={undefined}
-        write={create}
+        save={create}
+        warnings={parsed?.warnings ?? []}
+        conceal={hideNewKeys}
       />
     </>
   );
@@ -125,20 +126,27 @@ function needsOf(props: EntryProps, access: "read" | "write"): string {
 function Entry(props: EntryProps) {
   const { dc, kind, name } = props;
   const path = `${kind}/${name}`;
-  const id = `config ${dc} ${path}`;
-  const { value, error } = useLive<{ entry: StoredEntry | undefined }>(id, (options) =>
+  const { value, error } = useLive<{ entry: StoredEntry | undefined }>(path, (options) =>
     watchEntry(kind, name, options),
   );
   const isWritable = useAllowed(...ruleOf(props, "write"), "write");
   const [showsKeys, setShowsKeys] = useState(false);
+  const entry = value?.entry;
+  const draft = useDraft<Edit | undefined>(`entry/${path}`, undefined, isEdited);
+  const edit = draft.value;
+  const save = useAction("save-entry", {
+    target: path,
+    job: `save ${path}`,
+    needs: [ruleOf(props, "write")],
+    draft,
+    run: (api) => replaceEntry(api, dc, { from: entry, to: parseEntry(edit?.text ?? "", entry) }),
+  });
 
   if (value === undefined) {
     if (error === undefined) return <Loading title={name} />;
     return <Failure title={`Can't load ${path}`} error={error} needs={needsOf(props, "read")} />;
   }
-  const { entry } = value;
-  const draft = draftOf(id);
-  if (entry === undefined && draft === undefined) {
+  if (entry === undefined && edit === undefined) {
     return (
       <Notice title={`${path} does not exist`} text="It was deleted or never existed.">
         <a class="button" href={hrefOf({ name: "config-entry", dc, kind, entry: "" })}>
@@ -148,21 +156,8 @@ function Entry(props: EntryProps) {
     );
   }
 
-  const write = async (api: Client, text: string): Promise<Result> => {
-    const undo = await replaceEntry(api, entry, parseEntry(text, entry));
-    if (undo === undefined) return refused("someone else changed this entry");
-    setDraft(id, undefined);
-    return done(`Saved ${path}`, () => undo().then(() => done("")));
-  };
-  const remove = async (): Promise<void> => {
-    const undo = await replaceEntry(client.peek(), entry, undefined);
-    if (undo === undefined) throw new Error("someone else changed this entry");
-    sayChanged(`Deleted ${path}`, undo);
-    open(hrefOf({ name: "config-entries", dc }));
-  };
-
   const command = commandLine("config read", [`-kind=${kind}`, `-name=${name}`], shownTarget());
-  const isShown = entry !== undefined && draft === undefined;
+  const isShown = entry !== undefined && edit === undefined;
   const obstacle = isWritable
     ? ""
     : ` To change it, your token needs ${needsOf(props, "write").replaceAll("`", "")}.`;
@@ -181,20 +176,16 @@ function Entry(props: EntryProps) {
         <button type="button" onClick={() => void copy(command, "Command")}>
           Copy command
         </button>
-        {isShown && isWritable && (
-          <ConfirmButton action="Delete" object={path} run={remove}>
-            <p>Proxies and gateways apply the change immediately.</p>
-          </ConfirmButton>
-        )}
+        {isShown && isWritable && <DeleteEntry dc={dc} entry={entry} />}
         {!isWritable && <RequestButton needs={needsOf(props, "write")} />}
         {isShown && isWritable && (
           <button
             type="button"
             class="primary"
             data-key="e"
-            disabled={writeObstacle.value !== ""}
-            title={writeObstacle.value}
-            onClick={() => setDraft(id, { text: entry.text(), base: entry })}
+            disabled={save.obstacle !== ""}
+            title={save.obstacle}
+            onClick={() => draft.set({ text: entry.text(), base: entry })}
           >
             Edit <kbd>e</kbd>
           </button>
@@ -206,43 +197,33 @@ function Entry(props: EntryProps) {
         </p>
       ))}
       {isShown && <TextView text={showsKeys ? entry.fullText : entry.text()} />}
-      {draft !== undefined && (
-        <EntryEditor
-          id={id}
+      {edit !== undefined && (
+        <LazyTextEditor
+          noun="entry"
           name={path}
-          draft={draft}
-          needs={[ruleOf(props, "write")]}
+          edit={edit}
+          setEdit={draft.set}
           current={entry}
-          write={write}
+          save={save}
+          warnings={tryParse(edit.text, entry)?.warnings ?? []}
+          conceal={hideNewKeys}
         />
       )}
     </>
   );
 }
 
-interface EntryEditorProps {
-  readonly id: string;
-  readonly name: string;
-  readonly draft: Draft;
-  readonly needs: readonly WriteNeed[];
-  readonly current: Version | undefined;
-  readonly write: (api: Client, text: string) => Promise<Result>;
-}
-
-function EntryEditor({ id, name, draft, needs, current, write }: EntryEditorProps) {
-  const save = useAction("save-config-entry", {
-    target: id,
-    job: `save ${name}`,
-    needs,
-    run: (api) => write(api, draft.text),
+function DeleteEntry({ dc, entry }: Readonly<{ dc: string; entry: StoredEntry }>) {
+  const path = `${entry.kind}/${entry.name}`;
+  const remove = useAction("delete-entry", {
+    target: path,
+    job: `delete ${path}`,
+    run: (api) => replaceEntry(api, dc, { from: entry, to: undefined }),
+    onDone: () => open(hrefOf({ name: "config-entries", dc })),
   });
   return (
-    <LazyTextEditor
-      {...{ name, current, save }}
-      noun="entry"
-      edit={draft}
-      setEdit={(edit) => setDraft(id, edit)}
-      conceal={hideNewKeys}
-    />
+    <ConfirmButton action={remove} verb="Delete" object={path}>
+      <p>Proxies and gateways apply the change immediately.</p>
+    </ConfirmButton>
   );
 }

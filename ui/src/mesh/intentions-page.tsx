@@ -2,12 +2,16 @@
 import { type Intention } from "@rollcall/client";
 import { useState } from "preact/hooks";
 import { isForbidden } from "../api/errors.ts";
-import { useWriteObstacle } from "../api/permission.ts";
+import { useAction } from "../api/action.ts";
+import { useDraft } from "../api/draft.ts";
+import { prepareUndo } from "../api/prepare-undo.ts";
+import { ActionButton } from "../components/action-button.tsx";
+import { ConfirmButton } from "../components/confirm-button.tsx";
 import { catalog } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
-import { changeIntention, decide } from "./intention-writes.ts";
+import { useDecide, writeIntention } from "./intention-writes.ts";
 import {
   ANY,
   arrow,
@@ -20,7 +24,7 @@ import {
   verdictOf,
   type Connection,
 } from "./intentions.ts";
-import { useLive, withoutIndex, type ReadOptions } from "../api/live-query.ts";
+import { useLive, useLoaded, withoutIndex, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf, open, queryValue } from "../navigation/location.ts";
 import { needsFilter, TextFilter } from "../components/filters.tsx";
 import { FirstStep, shownTarget } from "../components/first-step.tsx";
@@ -67,6 +71,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
     (options) => read(options, connection),
   );
   const [edited, edit] = useState<Connection>();
+  const canUndo = useLoaded(() => prepareUndo(client.peek(), dc).then(Boolean), dc).value ?? true;
 
   if (value === undefined) {
     if (error === undefined) return <Loading title="Intentions" />;
@@ -107,6 +112,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
       />
       {edited !== undefined && (
         <PermissionsDialog
+          dc={dc}
           connection={edited}
           intentions={value.intentions}
           close={() => edit(undefined)}
@@ -132,7 +138,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
               class="intentions"
               widths={columnWidths(shown, { name: (one) => arrow(connectionOf(one)) })}
             >
-              {(intention) => <Cells intention={intention} intentions={shown} edit={edit} />}
+              {(intention) => <Cells {...{ dc, intention, edit, canUndo }} intentions={shown} />}
             </Rows>
           )}
         </div>
@@ -176,23 +182,25 @@ interface QuestionProps extends ListProps {
 
 /** Asks about a connection, or decides about it with an intention. */
 function Question({ page, connection, intentions, edit }: QuestionProps) {
-  const [{ source, destination }, setConnection] = useState(connection);
+  const id = `connection/${arrow(connection)}`;
+  const draft = useDraft(id, connection, () => false);
+  const asked = { source: draft.value.source.trim(), destination: draft.value.destination.trim() };
   const names = (catalog.value.value?.Services ?? []).map(({ Name }) => Name);
 
+  const show = (): void => {
+    draft.discard();
+    open(hrefOf(page, asked));
+  };
+  const decide = useDecide(intentions, asked, show);
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const asked = { source: source.trim(), destination: destination.trim() };
     const action = (event.submitter as HTMLButtonElement | null)?.value ?? "";
-    const show = (): void => open(hrefOf(page, asked));
-    if (action === "allow" || action === "deny") {
-      void decide(intentions, asked, action).then((isDone) => isDone && show());
-    } else if (action === "permissions") edit(asked);
+    if (action === "allow" || action === "deny") decide.start(action);
+    else if (action === "permissions") edit(asked);
     else show();
   };
 
-  const name = destination.trim();
-  const obstacle = useWriteObstacle(name === "" ? [] : [["intention", name]]);
-  const isDisabled = obstacle !== "";
+  const { obstacle } = decide;
   return (
     <form class="panel filters questions connection" onSubmit={submit}>
       <label>
@@ -203,8 +211,7 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
           autocomplete="off"
           spellcheck={false}
           placeholder="service, or * for all"
-          value={source}
-          onInput={(event) => setConnection({ source: event.currentTarget.value, destination })}
+          {...draft.bind("source")}
         />
       </label>
       <label>
@@ -215,45 +222,39 @@ function Question({ page, connection, intentions, edit }: QuestionProps) {
           autocomplete="off"
           spellcheck={false}
           placeholder="service, or * for all"
-          value={destination}
-          onInput={(event) => setConnection({ source, destination: event.currentTarget.value })}
+          {...draft.bind("destination")}
         />
       </label>
       <ServiceNames id="services" names={names} />
       <button type="submit" class="primary">
         Check
       </button>
-      <button type="submit" value="allow" disabled={isDisabled} title={obstacle}>
+      <ActionButton action={decide} type="submit" value="allow">
         Allow
-      </button>
-      <button type="submit" value="deny" disabled={isDisabled} title={obstacle}>
+      </ActionButton>
+      <ActionButton action={decide} type="submit" value="deny">
         Deny
-      </button>
-      <button type="submit" value="permissions" disabled={isDisabled} title={obstacle}>
+      </ActionButton>
+      <button type="submit" value="permissions" disabled={obstacle !== ""} title={obstacle}>
         Per request…
       </button>
     </form>
   );
 }
 
-function Cells({ intention, intentions, edit }: ListProps & { readonly intention: Intention }) {
+interface CellsProps extends ListProps {
+  readonly dc: string;
+  readonly intention: Intention;
+  readonly canUndo: boolean;
+}
+
+function Cells({ dc, intention, intentions, edit, canUndo }: CellsProps) {
   const connection = connectionOf(intention);
   const [name, verdict] = [arrow(connection), verdictOf(intention, intentions)];
   const details = [...conditionsOf(intention), intention.Description].filter(Boolean).join("; ");
-  const obstacle = useWriteObstacle([["intention", connection.destination]]);
-
-  const button = (label: string, act: () => unknown) => (
-    <button
-      type="button"
-      class="small"
-      aria-label={`${label} ${name}`}
-      disabled={obstacle !== ""}
-      title={obstacle}
-      onClick={() => void act()}
-    >
-      {label}
-    </button>
-  );
+  const decide = useDecide(intentions, connection);
+  const [label, action] =
+    verdict === "denied" ? (["Allow", "allow"] as const) : (["Deny", "deny"] as const);
 
   return (
     <>
@@ -265,19 +266,51 @@ function Cells({ intention, intentions, edit }: ListProps & { readonly intention
         {details}
       </span>
       <span role="cell" class="row-actions">
-        {intention.Permissions?.length
-          ? button("Edit", () => edit(connection))
-          : verdict === "denied"
-            ? button("Allow", () => decide(intentions, connection, "allow"))
-            : button("Deny", () => decide(intentions, connection, "deny"))}
-        {button("Delete", () =>
-          changeIntention(`Deleted the ${name} intention`, {
-            connection,
-            from: intention,
-            to: undefined,
-          }),
+        {intention.Permissions?.length ? (
+          <button
+            type="button"
+            class="small"
+            aria-label={`Edit ${name}`}
+            disabled={decide.obstacle !== ""}
+            title={decide.obstacle}
+            onClick={() => edit(connection)}
+          >
+            Edit
+          </button>
+        ) : (
+          <ActionButton
+            action={decide}
+            args={[action]}
+            class="small"
+            aria-label={`${label} ${name}`}
+          >
+            {label}
+          </ActionButton>
         )}
+        <DeleteIntention {...{ dc, intention, canUndo }} />
       </span>
     </>
+  );
+}
+
+function DeleteIntention({ dc, intention, canUndo }: Omit<CellsProps, keyof ListProps>) {
+  const connection = connectionOf(intention);
+  const name = arrow(connection);
+  const change = { dc, connection, from: intention, to: undefined };
+  const remove = useAction("delete-intention", {
+    target: name,
+    job: `delete the ${name} intention`,
+    needs: [["intention", connection.destination]],
+    run: (api) => writeIntention(api, change, `Deleted the ${name} intention`),
+  });
+
+  return canUndo ? (
+    <ActionButton action={remove} class="small" aria-label={`Delete ${name}`}>
+      Delete
+    </ActionButton>
+  ) : (
+    <ConfirmButton action={remove} verb="Delete" object={name}>
+      <p>You can't undo this, because no change history is available.</p>
+    </ConfirmButton>
   );
 }

@@ -9,8 +9,11 @@ import {
   type IntentionPermission as Permission,
 } from "@rollcall/client";
 import { useState } from "preact/hooks";
-import { reasonOf } from "../api/errors.ts";
-import { saveIntention } from "./intention-writes.ts";
+import { useAction } from "../api/action.ts";
+import { useDraft } from "../api/draft.ts";
+import { describeError, reasonOf } from "../api/errors.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
+import { writeIntention } from "./intention-writes.ts";
 import {
   arrow,
   HEADER_TESTS,
@@ -27,30 +30,45 @@ const ACTIONS = { allow: "Allow", deny: "Deny" } as const;
 const NEW_PERMISSION: Permission = { Action: "allow", HTTP: { PathPrefix: "/" } };
 
 interface DialogProps {
+  readonly dc: string;
   readonly connection: Connection;
   readonly intentions: readonly Intention[];
   readonly close: () => void;
 }
 
-export function PermissionsDialog({ connection, intentions, close }: DialogProps) {
-  const [from] = useState(sameConnection(intentions, connection));
-  const [permissions, setPermissions] = useState(from?.Permissions ?? [NEW_PERMISSION]);
-  const [Description, setDescription] = useState(from?.Description ?? "");
-  const [error, setError] = useState("");
-  const title = `Permissions for ${arrow(connection)}`;
+export function PermissionsDialog({ dc, connection, intentions, close }: DialogProps) {
+  const name = arrow(connection);
+  const title = `Permissions for ${name}`;
+  // Keeps the version that the user saw, so that saving detects a later change.
+  const [seen] = useState(sameConnection(intentions, connection));
+  const draft = useDraft(`permissions/${name}`, {
+    from: seen,
+    permissions: seen?.Permissions ?? [NEW_PERMISSION],
+    Description: seen?.Description ?? "",
+  });
+  const { from, permissions, Description } = draft.value;
+  const setPermissions = (next: readonly Permission[]): void =>
+    draft.set({ ...draft.value, permissions: next });
 
-  const save = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const to = {
-      ...from,
-      Action: "",
-      Description,
-      Permissions: permissions.map(withoutEmptyMethods),
-    };
-    saveIntention(`Saved permissions for ${arrow(connection)}`, { connection, from, to }).then(
-      close,
-      (failure: Error) => setError(errorText(failure, connection)),
-    );
+  const save = useAction("save-permissions", {
+    target: name,
+    job: "save the permissions",
+    needs: [["intention", connection.destination]],
+    draft,
+    onDone: close,
+    async run(api) {
+      const to = { Description, Permissions: permissions.map(withoutEmptyMethods) };
+      const text = `Saved permissions for ${name}`;
+      return await writeIntention(api, { dc, connection, from, to }, text).catch(
+        (error: unknown) => {
+          throw reword(error, connection);
+        },
+      );
+    },
+  });
+  const cancel = (): void => {
+    draft.discard();
+    close();
   };
 
   return (
@@ -59,7 +77,7 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
       <p class="detail">
         The first permission that matches a request wins. If none match, the default policy applies.
       </p>
-      <form class="permissions" onSubmit={save}>
+      <form class="permissions" onSubmit={save.submit}>
         {permissions.map((permission, at) => (
           <fieldset key={at} aria-label={`Permission ${at + 1}`}>
             <PermissionFields
@@ -108,17 +126,17 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
         <button type="button" onClick={() => setPermissions([...permissions, NEW_PERMISSION])}>
           Add a permission
         </button>
-        <Text label="Description" value={Description} change={setDescription} />
-        {error !== "" && (
-          <p role="alert" class="field-error">
-            {error}
-          </p>
-        )}
+        <Text
+          label="Description"
+          value={Description}
+          change={(text) => draft.set({ ...draft.value, Description: text })}
+        />
+        <ActionProblem action={save} />
         <div class="actions">
-          <button type="submit" class="primary">
+          <ActionButton action={save} type="submit" class="primary">
             Save
-          </button>
-          <button type="button" onClick={close}>
+          </ActionButton>
+          <button type="button" onClick={cancel}>
             Cancel
           </button>
         </div>
@@ -128,15 +146,16 @@ export function PermissionsDialog({ connection, intentions, close }: DialogProps
 }
 
 /** Rewords an error of the servers, which name a permission by its place in the config entry. */
-function errorText(error: Error, { destination }: Connection): string {
-  const { message } = error;
-  if (reasonOf(error) === "protocol-mismatch") {
-    return `${message}. Set Protocol = "http" in the service-defaults entry for ${destination}.`;
-  }
-  return message.replace(
-    /^.*Permissions\[(\d+)\]\.(?:HTTP[. ])?/,
-    (_, at: string) => `Permission ${Number(at) + 1}: `,
-  );
+function reword(error: unknown, { destination }: Connection): unknown {
+  const text = describeError(error);
+  const reworded =
+    reasonOf(error) === "protocol-mismatch"
+      ? `${text}. Set Protocol = "http" in the service-defaults entry for ${destination}`
+      : text.replace(
+          /^.*Permissions\[(\d+)\]\.(?:HTTP[. ])?/,
+          (_, at: string) => `Permission ${Number(at) + 1}: `,
+        );
+  return reworded === text ? error : new Error(reworded, { cause: error });
 }
 
 const withoutEmptyMethods = ({ HTTP, ...others }: Permission): Permission => ({

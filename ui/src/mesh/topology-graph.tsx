@@ -4,7 +4,7 @@ import { isForbidden, reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { catalog, overview } from "../api/catalog.ts";
 import { client } from "../api/connection.ts";
-import { decide } from "./intention-writes.ts";
+import { useDecide } from "./intention-writes.ts";
 import { ANY, arrow, conditionsOf, type Connection } from "./intentions.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf } from "../navigation/location.ts";
@@ -13,7 +13,7 @@ import { manualHref } from "../components/first-step.tsx";
 import { Graph, type GraphEdge } from "../components/graph.tsx";
 import { PartialNote, RequestButton, withCode } from "../components/states.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { useWriteObstacle } from "../api/permission.ts";
+import { ActionButton } from "../components/action-button.tsx";
 import { readAnswers, readTopology, type Topology as Mesh } from "./read-topology.ts";
 import { instanceOf, type Status } from "../../../src/status/index.ts";
 import {
@@ -363,7 +363,7 @@ interface ChangeProps {
 /** Shows the button that reverses the verdict of one edge. */
 function Change({ edge: { verdict }, connection, intentions, dc }: ChangeProps) {
   const { source, destination, peer } = connection;
-  const obstacle = useWriteObstacle([["intention", destination]]);
+  const decide = useDecide(intentions, connection);
   if (verdict === "per request") {
     const query = peer ? { filter: `peer:${peer}/` } : { source };
     return (
@@ -379,14 +379,8 @@ function Change({ edge: { verdict }, connection, intentions, dc }: ChangeProps) 
   const [label, action] =
     verdict === "allowed" ? (["Deny", "deny"] as const) : (["Allow", "allow"] as const);
   return (
-    <button
-      type="button"
-      aria-label={`${label} ${arrow(connection)}`}
-      disabled={obstacle !== ""}
-      title={obstacle}
-      onClick={() => void decide(intentions, connection, action)}
-    >
+    <ActionButton action={decide} args={[action]} aria-label={`${label} ${arrow(connection)}`}>
       {label}
-    </button>
+    </ActionButton>
   );
 }

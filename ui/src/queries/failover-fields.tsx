@@ -2,16 +2,14 @@
 import { ArrowUp, Plus, X } from "lucide-static";
 import { datacenters } from "../api/catalog.ts";
 import { client, datacenter } from "../api/connection.ts";
+import type { FormDraft } from "../api/draft.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { manualHref } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
 import { PEER_PREFIX, type QueryDraft } from "./query-draft.ts";
 
-export function FailoverFields({
-  draft,
-  onChange,
-}: Readonly<{ draft: QueryDraft; onChange: (draft: QueryDraft) => void }>) {
-  const { targets, nearestCount } = draft;
+export function FailoverFields<T extends QueryDraft>({ draft }: { readonly draft: FormDraft<T> }) {
+  const { targets, nearestCount } = draft.value;
   const dc = datacenter.value;
   const peerings =
     useLoaded(() => client.peek().call("GET /v1/peerings", {}), dc).value?.value ?? [];
@@ -19,7 +17,8 @@ export function FailoverFields({
   const all = [
     ...new Set([...targets, ...others, ...peerings.map(({ Name }) => PEER_PREFIX + Name)]),
   ];
-  const setTargets = (next: readonly string[]): void => onChange({ ...draft, targets: next });
+  const setTargets = (next: readonly string[]): void =>
+    draft.set({ ...draft.value, targets: next });
 
   if (all.length === 0 && nearestCount === 0) {
     return (
@@ -84,7 +83,7 @@ export function FailoverFields({
           min={0}
           defaultValue={String(nearestCount)}
           onInput={(event) =>
-            onChange({ ...draft, nearestCount: event.currentTarget.valueAsNumber || 0 })
+            draft.set({ ...draft.value, nearestCount: event.currentTarget.valueAsNumber || 0 })
           }
         />
       </label>

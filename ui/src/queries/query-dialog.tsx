@@ -1,12 +1,11 @@
 /** Creates or edits a prepared query. */
 import type { PreparedQuery } from "@rollcall/client";
-import { useState } from "preact/hooks";
 import { overview } from "../api/catalog.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { ServiceNames } from "../components/service-names.tsx";
 import { FailoverFields } from "./failover-fields.tsx";
-import { draftOf, labelOf } from "./query-draft.ts";
-import { QueryForm } from "./query-form.tsx";
+import { labelOf } from "./query-draft.ts";
+import { QueryForm, useQueryDraft } from "./query-form.tsx";
 
 interface QueryDialogProps {
   readonly query?: PreparedQuery;
@@ -15,22 +14,19 @@ interface QueryDialogProps {
 }
 
 export function QueryDialog({ query, onSaved, close }: QueryDialogProps) {
-  // Keeps the version that the user saw, so that saving detects a later change.
-  const [stored] = useState(query);
-  const [draft, setDraft] = useState(draftOf(stored));
+  const draft = useQueryDraft(query);
+  const { stored, name, isOnlyPassing } = draft.value;
   const title = stored === undefined ? "New prepared query" : `Edit ${labelOf(stored)}`;
   const bind = (field: "name" | "service" | "tags" | "near" | "ttl") => ({
-    value: draft[field],
+    ...draft.bind(field),
     autocomplete: "off",
     spellcheck: false,
-    onInput: ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
-      setDraft({ ...draft, [field]: currentTarget.value }),
   });
 
   return (
     <Dialog title={title} onClose={close}>
       <DialogHeading text={title} close={close} />
-      <QueryForm {...{ stored, draft, onSaved }} onCancel={close}>
+      <QueryForm {...{ draft, onSaved }} onCancel={close}>
         <div class="query-fields">
           <label>
             Name
@@ -42,12 +38,12 @@ export function QueryDialog({ query, onSaved, close }: QueryDialogProps) {
           </label>
         </div>
         <ServiceNames id="query-services" names={[...(overview.value?.all.keys() ?? [])]} />
-        {!!stored?.Name && stored.Name !== draft.name && (
+        {!!stored?.Name && stored.Name !== name && (
           <p class="finding">
             Callers that still use the name {stored.Name} will no longer reach this query.
           </p>
         )}
-        <FailoverFields draft={draft} onChange={setDraft} />
+        <FailoverFields draft={draft} />
         <label>
           Required tags
           <input {...bind("tags")} placeholder="Optional, such as v2, !canary" />
@@ -65,8 +61,8 @@ export function QueryDialog({ query, onSaved, close }: QueryDialogProps) {
         <label class="check">
           <input
             type="checkbox"
-            checked={draft.isOnlyPassing}
-            onChange={() => setDraft({ ...draft, isOnlyPassing: !draft.isOnlyPassing })}
+            checked={isOnlyPassing}
+            onChange={() => draft.set({ ...draft.value, isOnlyPassing: !isOnlyPassing })}
           />
           Skip instances with a warning
         </label>

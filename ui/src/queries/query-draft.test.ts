@@ -1,7 +1,7 @@
 import type { CheckServiceNode, PreparedQuery } from "@rollcall/client";
 import { expect, test } from "vitest";
 import { instanceOf } from "../../../src/status/index.ts";
-import { applyDraft, draftOf, selects } from "./query-draft.ts";
+import { applyDraft, draftOf, requirementsOf, selects, validateDraft } from "./query-draft.ts";
 
 const queryOf = (fields: object) =>
   ({
@@ -20,9 +20,31 @@ test.each([
   expect(applyDraft(query, draftOf(query))).toMatchObject(query);
 });
 
-test("refuses peers together with nearest datacenters", () => {
-  const draft = { ...draftOf(undefined, "web"), targets: ["peer:east"], nearestCount: 1 };
-  expect(() => applyDraft(undefined, draft)).toThrow("cannot be combined");
+test.each([
+  [{ targets: ["peer:east"], nearestCount: 1 }, "cannot be combined"],
+  [{ nearestCount: -1 }, "0 or more"],
+  [{ name: " " }, "enter a name"],
+  [{ name: "my query" }, "in DNS"],
+  [{ service: " " }, "enter a service"],
+  [{ ttl: "-5s" }, "must be a duration"],
+  [{ ttl: "5" }, "must be a duration"],
+])("refuses a draft with %j", (fields, fault) => {
+  expect(validateDraft(undefined, { ...draftOf(undefined, "web"), ...fields })).toContain(fault);
+});
+
+test.each(["", "my query"])("accepts the stored name %j", (Name) => {
+  const query = { ...queryOf({}), Name };
+  expect(validateDraft(query, { ...draftOf(query), ttl: "1m30s" })).toBeUndefined();
+});
+
+test("names each filter of a query", () => {
+  const filters = { Tags: ["v2", "!canary"], NodeMeta: { zone: "a" }, OnlyPassing: true };
+  expect(requirementsOf(queryOf(filters))).toEqual([
+    "has no warning",
+    "has the v2 tag",
+    "lacks the canary tag",
+    "is on a node with zone=a",
+  ]);
 });
 
 test.each([

@@ -43,22 +43,37 @@ export function draftOf(stored: PreparedQuery | undefined, service = ""): QueryD
 
 const isPeer = (target: string): boolean => target.startsWith(PEER_PREFIX);
 
-/**
- * Returns the query to write.
- *
- * @throws {Error} if the draft has both peers and nearest datacenters
- */
+const DNS_NAME = /^[\w.-]*$/;
+const DURATION = /^(0|((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))*)$/;
+
+/** Returns why a query cannot work, or undefined. A name or a TTL that is stored already passes. */
+export function validateDraft(
+  stored: PreparedQuery | undefined,
+  { name, service, ttl, targets, nearestCount }: QueryDraft,
+): string | undefined {
+  if (name.trim() === "" && stored?.Name !== "") return "enter a name";
+  if (name !== stored?.Name && !DNS_NAME.test(name.trim())) {
+    return "the name can contain only letters, digits, dots, hyphens and underscores, because callers look it up in DNS";
+  }
+  if (service.trim() === "") return "enter a service";
+  if (ttl !== stored?.DNS.TTL && !DURATION.test(ttl.trim())) {
+    return "the DNS TTL must be a duration such as 10s or 1m, and can't be negative";
+  }
+  if (!Number.isSafeInteger(nearestCount) || nearestCount < 0) {
+    return "the number of nearest datacenters must be 0 or more";
+  }
+  return targets.some(isPeer) && nearestCount > 0
+    ? "peers cannot be combined with nearest datacenters. Add each datacenter as a target instead"
+    : undefined;
+}
+
+/** Returns the query to write. */
 export function applyDraft(
   stored: PreparedQuery | undefined,
   draft: QueryDraft,
 ): PreparedQueryInput {
   const { targets, nearestCount: NearestN } = draft;
   const hasPeers = targets.some(isPeer);
-  if (hasPeers && NearestN > 0) {
-    throw new Error(
-      "Peers cannot be combined with nearest datacenters. Add each datacenter as a target instead.",
-    );
-  }
   const Targets = targets.map((name) =>
     isPeer(name) ? { Peer: name.slice(PEER_PREFIX.length) } : { Datacenter: name },
   );
@@ -90,6 +105,20 @@ export function describeTargets(query: PreparedQuery): string {
 type Meta = Readonly<Record<string, string>> | null;
 const hasMeta = (own: Meta, wanted: Meta): boolean =>
   Object.entries(wanted ?? {}).every(([key, value]) => own?.[key] === value);
+
+/** Returns what a query requires of a healthy instance, such as "has the v2 tag". */
+export function requirementsOf({ Service }: PreparedQuery): readonly string[] {
+  const pairs = (meta: Meta): string[] => Object.entries(meta ?? {}).map((pair) => pair.join("="));
+  return [
+    ...(Service.OnlyPassing ? ["has no warning"] : []),
+    ...(Service.Tags ?? []).map((tag) =>
+      tag.startsWith("!") ? `lacks the ${tag.slice(1)} tag` : `has the ${tag} tag`,
+    ),
+    ...pairs(Service.ServiceMeta).map((pair) => `has the metadata ${pair}`),
+    ...pairs(Service.NodeMeta).map((pair) => `is on a node with ${pair}`),
+    ...(Service.Connect ? ["is in the mesh"] : []),
+  ];
+}
 
 /** Reports whether an instance is healthy, and has the tags and metadata that a query requires. */
 export function selects(

@@ -4,15 +4,16 @@ import { CornerDownRight, Play } from "lucide-static";
 import { useState } from "preact/hooks";
 import { compareInstances, instanceOf } from "../../../src/status/index.ts";
 import { agentSettings } from "../agent-settings.ts";
-import { client } from "../api/connection.ts";
+import { useAction } from "../api/action.ts";
 import { reloadQueries } from "../api/live-query.ts";
 import { useAllowed } from "../api/permission.ts";
+import { prepareUndo } from "../api/prepare-undo.ts";
+import { done } from "../api/result.ts";
 import { usePolled } from "../api/use-polled.ts";
 import { hrefOf, open, queryValue, setQueryValue } from "../navigation/location.ts";
 import { Card } from "../components/card.tsx";
 import { ConfirmButton } from "../components/confirm-button.tsx";
 import { Icon } from "../components/icon.tsx";
-import { sayChanged } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Pill } from "../components/pill.tsx";
 import {
@@ -32,6 +33,7 @@ import { useUsage } from "../usage/read-usage.ts";
 import { DEFAULT_PERIOD } from "../usage/usage.ts";
 import { QueryDialog } from "./query-dialog.tsx";
 import { describeTargets, isTemplate, labelOf } from "./query-draft.ts";
+import { writeQuery } from "./query-writes.ts";
 
 const PACE = { everyMs: 5000 };
 type Props = Readonly<{ dc: string; query: PreparedQuery }>;
@@ -87,7 +89,7 @@ function Query({ dc, query }: Props) {
       >
         {mayWrite ? (
           <>
-            <DeleteButton dc={dc} query={query} />
+            <DeleteQuery dc={dc} query={query} />
             <button type="button" class="primary" data-key="e" onClick={() => setEditing(true)}>
               Edit…
             </button>
@@ -105,26 +107,33 @@ function Query({ dc, query }: Props) {
   );
 }
 
-function DeleteButton({ dc, query }: Props) {
+function DeleteQuery({ dc, query }: Props) {
   const [isOpen, setOpen] = useState(false);
   const record = { question: "service", name: query.Service.Service } as const;
   const hasUsage = isOpen && !isTemplate(query);
   const usage = useUsage(hasUsage ? { ...record, period: DEFAULT_PERIOD } : undefined);
 
-  const remove = async (): Promise<void> => {
-    await client.peek().query.delete(query.ID);
-    sayChanged(`Deleted prepared query ${labelOf(query)}`);
-    open(hrefOf({ name: "queries", dc }));
-  };
+  const remove = useAction("delete-query", {
+    target: query.ID,
+    job: `delete ${labelOf(query)}`,
+    onDone: () => open(hrefOf({ name: "queries", dc })),
+    async run(api) {
+      const findUndo = await prepareUndo(api, dc);
+      await writeQuery(api, query, "someone else changed this query", (options) =>
+        api.query.delete(query.ID, options),
+      );
+      return done(`Deleted prepared query ${labelOf(query)}`, await findUndo?.("query", query.ID));
+    },
+  });
 
   return (
     <ConfirmButton
-      action="Delete"
+      action={remove}
+      verb="Delete"
       object={labelOf(query)}
       asksName
       isLoading={hasUsage && usage === undefined}
       onToggle={setOpen}
-      run={remove}
     >
       <p>
         Callers of <code>{dnsNameOf(labelOf(query), "query")}</code> will get no instances, unless a

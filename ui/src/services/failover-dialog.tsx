@@ -9,8 +9,8 @@ import { Findings } from "../components/findings.tsx";
 import { CardFailure } from "../components/states.tsx";
 import { resolveQuery } from "../map/failover.ts";
 import { FailoverFields } from "../queries/failover-fields.tsx";
-import { draftOf, isTemplate, labelOf, selects } from "../queries/query-draft.ts";
-import { QueryForm } from "../queries/query-form.tsx";
+import { isTemplate, labelOf, selects } from "../queries/query-draft.ts";
+import { QueryForm, useQueryDraft } from "../queries/query-form.tsx";
 import { dnsNameOf } from "../components/dns-name.tsx";
 import { MaintenanceForm, type DialogProps } from "./maintenance-dialog.tsx";
 import { isServing, type ServiceView } from "./service-view.ts";
@@ -50,14 +50,13 @@ type TargetsProps = DialogProps &
 
 function Targets({ view, queries, stored, force, close }: TargetsProps) {
   const { service, dc, failover } = view;
-  const [initial] = useState(draftOf(stored, service));
-  const [draft, setDraft] = useState(initial);
-  const obstacle = draft === initial ? findObstacle(view) : "Save your changes first.";
+  const draft = useQueryDraft(stored, service);
+  const obstacle = draft.isChanged ? "Save your changes first." : findObstacle(view);
   const isShared = stored !== undefined && isTemplate(stored);
   const replaced = stored === undefined ? resolveQuery(service, queries) : undefined;
 
   return (
-    <QueryForm {...{ stored, draft }} onSaved={close} onCancel={close}>
+    <QueryForm draft={draft} needsTarget onSaved={close} onCancel={close}>
       <p class="detail">
         When {dc} has no healthy instance,{" "}
         <code>{dnsNameOf(failover.value?.name ?? service, "query")}</code> tries these targets in
@@ -72,7 +71,7 @@ function Targets({ view, queries, stored, force, close }: TargetsProps) {
             : "",
         ]}
       />
-      <FailoverFields draft={draft} onChange={setDraft} />
+      <FailoverFields draft={draft} />
       {failover.value !== undefined && (
         <div class="panel inline">
           <small class="grow">

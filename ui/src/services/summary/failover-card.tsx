@@ -4,7 +4,8 @@ import { faults } from "../../api/catalog.ts";
 import { hrefOf, setQueryValue } from "../../navigation/location.ts";
 import { Card } from "../../components/card.tsx";
 import { Empty } from "../../components/states.tsx";
-import { capitalize, describeHealthy, type ServiceView } from "../service-view.ts";
+import { requirementsOf } from "../../queries/query-draft.ts";
+import { capitalize, describeHealthy, isServing, type ServiceView } from "../service-view.ts";
 import "./summary.css";
 
 export function FailoverCard({
@@ -20,10 +21,12 @@ export function FailoverCard({
   const places = [{ name: dc, isPeer: false, instances }, ...targets];
   const answeringAt =
     state === "exhausted" ? places.length : places.findIndex((place) => place.name === answering);
+  const required = requirementsOf(query);
+  const condition = new Intl.ListFormat("en").format(["is healthy", ...required]);
   const notes = {
-    standby: `Lookups move to the next target when ${dc} has no healthy instance.`,
-    "failed-over": `Lookups return to ${dc} as soon as one of its instances is healthy again.`,
-    exhausted: "No target returns a healthy instance, so lookups get nothing.",
+    standby: `Lookups move to the next target when no instance in ${dc} ${condition}.`,
+    "failed-over": `Lookups return to ${dc} as soon as one of its instances ${condition}.`,
+    exhausted: `No target returns an instance that ${condition}, so lookups get nothing.`,
     unknown:
       "The answering datacenter is unknown: the query has not responded, or your token cannot read all instances.",
   };
@@ -52,6 +55,10 @@ export function FailoverCard({
                       place.instances === instances ? faults.value : undefined,
                     ),
                   )}
+                  {at < answeringAt &&
+                    required.length > 0 &&
+                    place.instances?.some(isServing) &&
+                    ", but none matches the query"}
                 </small>
               </span>
               {at < answeringAt && <small class="critical">Skipped</small>}

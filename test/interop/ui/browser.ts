@@ -51,6 +51,11 @@ export async function openPage(
   const token = loginTokens.get(origin);
   if (token) await context.addInitScript(`sessionStorage.setItem("rollcall-token", "${token}")`);
   const page = await context.newPage();
+  return { page, faults: watchFaults(page, origin), [Symbol.asyncDispose]: () => context.close() };
+}
+
+/** Sets the deadline of a page, and returns the list to which its faults are added. */
+export function watchFaults(page: Page, origin: string): string[] {
   page.setDefaultTimeout(DEADLINE_MS);
   const faults: string[] = [];
   // Failed requests are part of many tests. The browser logs each of them.
@@ -68,7 +73,7 @@ export async function openPage(
     const url = request.url();
     if (!url.startsWith(`${origin}/`) && !url.startsWith("data:")) faults.push(`request: ${url}`);
   });
-  return { page, faults, [Symbol.asyncDispose]: () => context.close() };
+  return faults;
 }
 
 /** Returns the text in the editor of values. Of a long text, it has only the visible lines. */

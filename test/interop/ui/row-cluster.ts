@@ -1,8 +1,8 @@
 /** The two datacenters and the browser that all rows of a test file share. */
 import { Client } from "@rollcall/client";
-import type { Browser } from "playwright-core";
+import type { BrowserContext } from "playwright-core";
 import { eventually, startCluster, type Cluster } from "../harness/index.ts";
-import { openBrowser, openPage } from "./browser.ts";
+import { openBrowser, SIZES, watchFaults } from "./browser.ts";
 import type { Row, RowContext } from "./row-types.ts";
 
 export const ROOT_TOKEN = "root";
@@ -27,26 +27,29 @@ export interface Visit extends RowContext, AsyncDisposable {
 
 export class RowCluster {
   readonly #agents: Cluster;
-  readonly #browser: Browser;
+  /** The tabs share its cache of scripts. */
+  readonly #context: BrowserContext;
   #visitCount = 0;
 
-  private constructor(agents: Cluster, browser: Browser) {
+  private constructor(agents: Cluster, context: BrowserContext) {
     this.#agents = agents;
-    this.#browser = browser;
+    this.#context = context;
   }
 
   static async start(): Promise<RowCluster> {
     const options = { flags: ["-ui", `-hcl=${SETTINGS}`], token: ROOT_TOKEN };
     const agents = await startCluster("s1 s2", options);
     await startCluster({ ...options, dc: "dc2", servers: [{ name: "t1" }], joinWan: agents });
-    const cluster = new RowCluster(agents, await openBrowser());
+    const browser = await openBrowser();
+    const context = await browser.newContext({ viewport: SIZES.desktop, reducedMotion: "reduce" });
+    const cluster = new RowCluster(agents, context);
     const write = () => cluster.#clientOf("dc2").kv.put("ready", "");
     await eventually("dc2 accepts writes", write, () => true);
     return cluster;
   }
 
-  close(): Promise<void> {
-    return this.#browser.close();
+  async close(): Promise<void> {
+    await this.#context.browser()?.close();
   }
 
   /** Opens an empty tab with a new management token. */
@@ -55,11 +58,12 @@ export class RowCluster {
     const { AccessorID, SecretID } = await this.#clientOf("dc1").acl.token.create({
       Policies: [{ Name: "global-management" }],
     });
-    const opened = await openPage(this.#browser, origin, { reducedMotion: "reduce" });
-    const { page, faults } = opened;
+    const page = await this.#context.newPage();
+    const faults = watchFaults(page, origin);
     // The name of the window outlasts a reload, so a logout stays in effect.
     await page.addInitScript(`if (location.origin === "${origin}" && window.name === "") {
       window.name = "visited";
+      localStorage.clear();
       sessionStorage.setItem("rollcall-token", "${SecretID}");
     }`);
 
@@ -80,7 +84,7 @@ export class RowCluster {
       click: (name) => button(name).click(),
       async [Symbol.asyncDispose]() {
         await page.unrouteAll({ behavior: "ignoreErrors" });
-        await opened[Symbol.asyncDispose]();
+        for (const tab of page.context().pages()) await tab.close();
         await cleanUp?.(visit);
       },
     };

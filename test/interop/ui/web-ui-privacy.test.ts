@@ -90,7 +90,7 @@ test("shows the next user neither a draft nor My changes, also in another tab", 
   await c.click("Review");
   await page.getByRole("button", { name: /^Save/ }).click();
   await page.getByRole("button", { name: "Undo", exact: true }).first().waitFor();
-  await page.evaluate(`history.pushState(null, "", "/ui/dc1/config-entries/service-defaults");
+  await page.evaluate(`history.pushState(null, "", "/ui/dc1/config/service-defaults/");
     dispatchEvent(new PopStateEvent("popstate"))`);
   await page.getByRole("heading", { name: "Create a config entry" }).waitFor();
   await page.locator(".cm-content").fill(marker);

@@ -65,6 +65,10 @@ export function rejectToken(rejected: string): void {
 }
 
 export function shareToken(): void {
+  // The Back button can revive a document whose token has ended meanwhile.
+  addEventListener("pageshow", ({ persisted }) => {
+    if (persisted) setCredential(tabCredential() ?? NO_CREDENTIAL);
+  });
   if (tabs === undefined) return;
   tabs.addEventListener("message", ({ data }: MessageEvent<Message>) => {
     if (data.kind === "logout") discardOwnCopy();

@@ -49,10 +49,6 @@ export function observeLoginEnd(): void {
   effect(() => {
     if (hasLoginEnded.value) void replaceDocument();
   });
-  // The Back button can revive a document whose token has ended meanwhile.
-  addEventListener("pageshow", ({ persisted }) => {
-    if (persisted) hasLoginEnded.value = true;
-  });
 }
 
 async function replaceDocument(): Promise<void> {

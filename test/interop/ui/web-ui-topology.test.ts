@@ -126,7 +126,7 @@ describe("web UI of the service mesh", () => {
       expect(await rows.count()).toBe(1);
       expect(await page.getByRole("link", { name: /^job-/ }).count()).toBe(0);
       await screenshot(page, `node with a ${Status} check`);
-      await page.getByLabel("Filter by name or tag").fill("job-3");
+      await page.getByLabel("Filter by name, tag or address").fill("job-3");
       await page.getByText("Node s1: disk: 91 % full").waitFor();
       await api.call("PUT /v1/agent/check/deregister/:check", { path: "disk" });
     },

@@ -378,7 +378,7 @@ describe("web UI", () => {
     const { page } = opened;
     await page.getByRole("link", { name: /^catalog/ }).waitFor();
     expect(await page.getByRole("link", { name: /^checkout/ }).count()).toBe(0);
-    await page.getByLabel("Filter by name or tag").fill("no such");
+    await page.getByLabel("Filter by name, tag or address").fill("no such");
     await page.getByText('No services match "no such".').waitFor();
     expect(page.url()).toContain("filter=no+such");
     await page.getByRole("button", { name: "Clear" }).click();

@@ -18,6 +18,7 @@ import { datacenter } from "../api/connection.ts";
 import { isAllowed } from "../api/permission.ts";
 import { token } from "../api/token.ts";
 import { usePolled } from "../api/use-polled.ts";
+import { describeError } from "../api/errors.ts";
 import { planFailover, type Failover, type FailoverAnswer, type FailoverPlan } from "./failover.ts";
 
 const POLL_MS = 10_000;
@@ -66,7 +67,7 @@ export function useFailovers(services: readonly string[]): Failovers {
     if (answer !== "unrelated") byService.set(plan.service, { ...plan, ...answer, targets });
   }
 
-  const failure = list.error && `Failover is unknown: ${list.error.message}`;
+  const failure = list.error && `Failover is unknown: ${describeError(list.error)}`;
   const doubt = failure ?? list.value?.doubt ?? "";
   return { byService, isLoading: list.value === undefined && doubt === "", doubt };
 }

@@ -1,5 +1,5 @@
 /** A node: its checks, instances, sessions, distances and metadata, on one page. */
-import { History, Lock, Wrench } from "lucide-static";
+import { History, Lock } from "lucide-static";
 import type { NodeInfo, Session } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -7,7 +7,7 @@ import { faults, faultsNote } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
-import { hrefOf, queryValue, setQueryValue } from "../navigation/location.ts";
+import { hrefOf } from "../navigation/location.ts";
 import {
   clockTexts,
   dnsTexts,
@@ -24,10 +24,8 @@ import {
   worstOf,
   type MemberFaults,
 } from "../../../src/status/index.ts";
-import { Maintenance } from "../services/agent-form.tsx";
+import { instancesOn } from "../services/instances-at.ts";
 import { Checks } from "../components/checks.tsx";
-import { ConfirmButton } from "../components/confirm-button.tsx";
-import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Fields } from "../components/fields.tsx";
 import {
   countText,
@@ -38,7 +36,6 @@ import {
   TextFilter,
 } from "../components/filters.tsx";
 import { Findings } from "../components/findings.tsx";
-import { sayChanged } from "../components/messages.tsx";
 import { Headings } from "../components/rows.tsx";
 import {
   Denied,
@@ -57,6 +54,7 @@ import { PageHeader } from "../components/page-header.tsx";
 import { Icon } from "../components/icon.tsx";
 import { useAllowed } from "../api/permission.ts";
 import { mayBePartial } from "./may-be-partial.ts";
+import { DestroySession, NodeActions } from "./node-actions.tsx";
 import "./nodes.css";
 
 export function NodePage({ page }: { readonly page: Extract<Page, { name: "node" }> }) {
@@ -98,25 +96,21 @@ function NodeSections({
 }: Readonly<{ dc: string; info: NodeInfo; isPartial: boolean }>) {
   const { Node: name, Address, Meta, TaggedAddresses, ID } = info;
   const checks = info.Checks ?? [];
-  const isDown = checks.some(isUnreachable);
   const reported = faults.value ?? NO_FAULTS;
   const worst = worstOf([
     statusOfChecks(checks),
     ...(faultReason(reported, name) === "" ? [] : ["warning" as const]),
   ]);
 
-  const instances = (info.Services ?? []).map(({ ID: id, Service, Port, Address: own, Tags }) => {
-    const last = statusOfChecks(checks.filter(({ ServiceID }) => ["", id].includes(ServiceID)));
-    return {
-      id,
-      service: Service,
-      address: `${own || Address}${Port === 0 ? "" : `:${Port}`}`,
-      tags: (Tags ?? []).join(", "),
-      status: faultsForService(reported, Service).unsynced.has(name)
-        ? worstOf([last, "warning"])
-        : last,
-    };
-  });
+  const instances = instancesOn(info).map(({ id, address, status, record: { Service } }) => ({
+    id,
+    address,
+    service: Service.Service,
+    tags: (Service.Tags ?? []).join(", "),
+    status: faultsForService(reported, Service.Service).unsynced.has(name)
+      ? worstOf([status, "warning"])
+      : status,
+  }));
 
   const shownInstances = instances.filter(
     ({ id, service, address, tags, status }) =>
@@ -143,13 +137,7 @@ function NodeSections({
           <Icon of={History} />
           Changes
         </a>
-        {isDown ? (
-          <RemoveNode name={name} />
-        ) : (
-          checks.some(({ CheckID }) => CheckID === "serfHealth") && (
-            <MaintenanceButton info={info} />
-          )
-        )}
+        <NodeActions dc={dc} info={info} />
       </PageHeader>
       <PartialNote isPartial={isPartial} />
       <Findings
@@ -280,50 +268,6 @@ function titleOf({ Node, Checks: all }: NodeInfo, { unsynced }: MemberFaults): s
     : `${Node}: all ${active.length} checks are passing`;
 }
 
-function RemoveNode({ name }: { readonly name: string }) {
-  const remove = async (): Promise<void> => {
-    await client.peek().agent.forceLeave(name);
-    sayChanged(`Removed node ${name}`);
-  };
-  return (
-    <ConfirmButton action="Remove" object={name} need={["operator", ""]} asksName run={remove}>
-      <p>
-        This deregisters its services and invalidates its sessions. If its agent is still running,
-        the node rejoins automatically.
-      </p>
-    </ConfirmButton>
-  );
-}
-
-function MaintenanceButton({ info }: { readonly info: NodeInfo }) {
-  // In the address, so that the search can open the dialog.
-  const isOpen = queryValue("action") === "maintenance";
-  const close = (): void => setQueryValue("action", "");
-  const { Node: node, Checks } = info;
-  const mayWrite = useAllowed("node", node, "write");
-  return (
-    <>
-      <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
-        <Icon of={Wrench} />
-        Maintenance…
-      </button>
-      {isOpen && (
-        <Dialog title={`Maintenance for ${node}`} onClose={close}>
-          <DialogHeading text={`Maintenance for ${node}`} close={close} />
-          {!mayWrite && <p class="finding">Your token needs node:write on {node}.</p>}
-          <Maintenance
-            target={{ node, serviceId: "" }}
-            need={["node", node]}
-            checks={Checks ?? []}
-            close={close}
-            cancel={close}
-          />
-        </Dialog>
-      )}
-    </>
-  );
-}
-
 function Sessions({ node }: { readonly node: string }) {
   const { value } = useLive(
     `sessions ${node}`,
@@ -359,10 +303,6 @@ function Sessions({ node }: { readonly node: string }) {
 function SessionRow({ session }: { readonly session: Session }) {
   const { ID, Name, TTL, Behavior } = session;
   const atEnd = Behavior === "delete" ? "deletes its locked keys" : "releases its locks";
-  const destroy = async (): Promise<void> => {
-    await client.peek().session.destroy(ID);
-    sayChanged(`Destroyed session ${Name || ID}`);
-  };
   return (
     <li>
       <p class="grow">
@@ -371,15 +311,7 @@ function SessionRow({ session }: { readonly session: Session }) {
           {TTL === "" ? "No TTL" : `TTL ${TTL}`}, {atEnd} when it ends
         </small>
       </p>
-      <ConfirmButton
-        action="Destroy"
-        object={`session ${Name || ID}`}
-        need={["session", session.Node]}
-        isPlain
-        run={destroy}
-      >
-        <p>This {atEnd}. The app that created it will need a new session.</p>
-      </ConfirmButton>
+      <DestroySession session={session} effect={atEnd} />
     </li>
   );
 }

@@ -14,6 +14,8 @@ import { Since } from "../components/since.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { STATUS_WORDS } from "../../../src/status/index.ts";
 import { PageHeader } from "../components/page-header.tsx";
+import { Basis } from "../components/findings.tsx";
+import { describeAddressSearch, useInstancesAt } from "../services/use-typed-read.ts";
 import { mayBePartial } from "./may-be-partial.ts";
 import "./nodes.css";
 
@@ -32,12 +34,17 @@ export function NodesPage() {
 
   const filter = queryValue("filter").trim().toLowerCase();
   const status = queryValue("status");
+  const atAddress = useInstancesAt(queryValue("filter"));
+  const hosts = new Set(atAddress.value?.map(({ node }) => node));
+  const doubt = describeAddressSearch(atAddress);
   const shown = nodes.filter(
     (node) =>
-      (node.name.toLowerCase().includes(filter) || node.address.includes(filter)) &&
+      (node.name.toLowerCase().includes(filter) ||
+        node.address.includes(filter) ||
+        hosts.has(node.name)) &&
       (status === "" || (status === "problems") === (node.status !== "passing")),
   );
-  const held = useHeldOrder(shown, ({ name }) => name, `${filter} ${status}`);
+  const held = useHeldOrder(shown, ({ name }) => name, `${filter} ${status} ${hosts.size}`);
 
   if (value === undefined || reported === undefined) {
     if (error === undefined) return <Loading title="Nodes" />;
@@ -75,7 +82,8 @@ export function NodesPage() {
           />
         </div>
       )}
-      {shown.length === 0 && <p class="empty">No matching nodes.</p>}
+      <Basis texts={[doubt]} />
+      {shown.length === 0 && doubt === "" && <p class="empty">No matching nodes.</p>}
       <div {...held.handlers}>
         {held.movedCount > 0 && (
           <button type="button" class="moved" onClick={held.sortAgain}>

@@ -10,6 +10,7 @@ import { hrefOf } from "../navigation/location.ts";
 import { wallMs } from "../browser.ts";
 import { readHistory } from "../changes/read-history.ts";
 import { clusterStatus } from "../api/cluster-status.ts";
+import { describeError } from "../api/errors.ts";
 import { CopyButton } from "../components/copy-button.tsx";
 import { LocalFirstStep } from "../components/first-step.tsx";
 import { Icon } from "../components/icon.tsx";
@@ -140,7 +141,10 @@ function servicesOf({ all }: Overview) {
 function blindSpots() {
   const { error, isPartial } = catalog.value;
   const status = clusterStatus.value;
-  if (error) return { unknown: ["Services"], doubts: [error.message], isDenied: isPartial };
+  if (error) {
+    const doubts = [`Can't read the services: ${describeError(error)}.`];
+    return { unknown: ["Services"], doubts, isDenied: isPartial };
+  }
   if (!status || status.isPending) return { unknown: undefined, doubts: [], isDenied: isPartial };
 
   const blind = status.topics.filter(

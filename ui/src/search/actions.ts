@@ -18,6 +18,7 @@ import { setPreferences } from "../preferences.ts";
 import { inDatacenter, type Page } from "../navigation/routes.ts";
 import { SECTIONS } from "../navigation/sections.ts";
 import { copy } from "../components/messages.tsx";
+import { SERVERS_SERVICE } from "../map/calls.ts";
 import { logOut } from "../login/login.ts";
 import { matchesWords, objectOf, searchNames, type Result, type Searchable } from "./search.ts";
 
@@ -48,7 +49,10 @@ export function objectActions(
   };
 
   return [
-    ...namesFor("maintenance", services).map((service) =>
+    ...namesFor(
+      "maintenance",
+      services.filter(({ name }) => name !== SERVERS_SERVICE),
+    ).map((service) =>
       opening(
         `Maintenance for ${service}…`,
         Wrench,

@@ -1,24 +1,30 @@
 /** One search for all objects and actions. Names come from memory. */
-import { BookOpen, FileText, Stethoscope, Tag } from "lucide-static";
-import type { ACLToken, Session } from "@rollcall/client";
+import { BookOpen, Ellipsis, FileText, Stethoscope, Tag } from "lucide-static";
+import type { ACLToken, Client, Session } from "@rollcall/client";
 import { computed, signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { tokenName } from "../access/token-name.ts";
 import { agentSettings } from "../agent-settings.ts";
-import { after } from "../browser.ts";
 import { brokenNodes, catalog, overview } from "../api/catalog.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { hrefOf, localHref, open } from "../navigation/location.ts";
 import { dnsService, searchNames, type Result } from "./search.ts";
-import type { ServiceHealth } from "../../../src/status/index.ts";
+import type { Instance, ServiceHealth } from "../../../src/status/index.ts";
 import { Dialog } from "../components/dialog.tsx";
 import { manualHref } from "../components/first-step.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { Icon } from "../components/icon.tsx";
+import { describeAddressSearch, useInstancesAt, useTypedRead } from "../services/use-typed-read.ts";
 import { generalActions, objectActions } from "./actions.ts";
 import "./search.css";
 
+/** The number of results that a group shows at first, and that each **Show more** adds. */
 const RESULTS_MAX = 5;
+const MORE_RESULTS = 20;
+
+/** The number of results to show, for the groups that the user has extended. */
+type Limits = Readonly<Record<string, number>>;
+const limitOf = (limits: Limits, group: string): number => limits[group] ?? RESULTS_MAX;
 
 /**
  * The attributes of the search field. Preact's types allow this role only together with a
@@ -34,11 +40,17 @@ export function SearchDialog() {
 function OpenSearch() {
   const [text, setText] = useState("");
   const [selected, setSelected] = useState(0);
-  const keys = useKeys(text.trim());
-  const byId = useFoundById(text.trim());
+  const [limits, setLimits] = useState<Limits>({});
+  const wanted = text.trim();
+  const keys = useKeys(wanted, limitOf(limits, "Keys") + 1);
+  const instances = useInstancesAt(wanted);
+  const byId = useFoundById(wanted);
   // Prepares the lists of names before the first letter.
-  useEffect(() => void resultsOf("a", [], {}), []);
-  const results = text.trim() === "" ? generalActions("") : resultsOf(text.trim(), keys, byId);
+  useEffect(() => void resultsOf("a", { keys: [], instances: [] }, {}), []);
+  const results =
+    wanted === ""
+      ? generalActions("")
+      : resultsOf(wanted, { ...byId, keys, instances: instances.value ?? [] }, limits);
   const at = Math.min(selected, results.length - 1);
   useEffect(() => {
     document.querySelector(`#result-${at}`)?.scrollIntoView({ block: "nearest" });
@@ -47,8 +59,13 @@ function OpenSearch() {
   const close = (): void => void (isSearchOpen.value = false);
   const run = (result: Result | undefined): void => {
     if (result === undefined) return;
+    const { group, run: action } = result;
+    if (action === undefined) {
+      setLimits({ ...limits, [group]: limitOf(limits, group) + MORE_RESULTS });
+      return;
+    }
     close();
-    result.run();
+    action();
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
@@ -76,9 +93,13 @@ function OpenSearch() {
         onInput={(event) => {
           setText(event.currentTarget.value);
           setSelected(0);
+          setLimits({});
         }}
         onKeyDown={onKeyDown}
       />
+      {instances.error !== undefined && (
+        <p class="field-error pad">{describeAddressSearch(instances)}</p>
+      )}
       <div id="results" role="listbox" aria-label="Results">
         {[...new Set(results.map(({ group }) => group))].map((group) => (
           <div key={group} role="group" aria-label={group}>
@@ -111,34 +132,18 @@ function OpenSearch() {
   );
 }
 
-const KEYS_AFTER_MS = 150;
-
 /** Returns the keys and folders that start with the text, then those that contain it. */
-function useKeys(text: string): readonly string[] {
-  const [keys, setKeys] = useState<readonly string[]>([]);
-  useEffect(() => {
-    if (text === "" || text.includes("://")) {
-      setKeys([]);
-      return undefined;
-    }
-    const stopped = new AbortController();
-    const cancel = after(KEYS_AFTER_MS, () => {
-      const { signal } = stopped;
-      const { kv } = client.peek();
-      const lists = [
-        kv.keys(text, { separator: "/", signal }),
-        kv.keys("", { search: text, limit: RESULTS_MAX, signal }),
-      ];
-      // Without `key:list`, one of them can be denied.
-      void Promise.all(lists.map((list) => list.catch(() => []))).then((found) => {
-        if (!signal.aborted) setKeys([...new Set(found.flat())]);
-      });
-    });
-    return () => {
-      cancel();
-      stopped.abort();
-    };
-  }, [text]);
+function useKeys(text: string, limit: number): readonly string[] {
+  const read = async ({ kv }: Client, signal: AbortSignal) => {
+    const lists = [
+      kv.keys(text, { separator: "/", signal }),
+      kv.keys("", { search: text, limit, signal }),
+    ];
+    // Without `key:list`, one of them can be denied.
+    return [...new Set((await Promise.all(lists.map((list) => list.catch(() => [])))).flat())];
+  };
+  const isKey = text !== "" && !text.includes("://");
+  const { value: keys = [] } = useTypedRead(`${limit} ${text}`, isKey ? read : undefined);
   // Until the response arrives, the keys are those of an earlier text.
   return keys.filter((key) => key.toLowerCase().includes(text.toLowerCase()));
 }
@@ -178,11 +183,14 @@ const services = computed(() => {
   }));
 });
 
-function resultsOf(
-  text: string,
-  keys: readonly string[],
-  { session, token: tokenById }: FoundById,
-): readonly Result[] {
+/** The results that don't come from memory. */
+interface Found extends FoundById {
+  readonly keys: readonly string[];
+  readonly instances: readonly Instance[];
+}
+
+function resultsOf(text: string, found: Found, limits: Limits): readonly Result[] {
+  const { keys, instances, session, token: tokenById } = found;
   const href = localHref(text);
   if (href !== undefined) {
     return [{ group: "Link", name: "Open this link here", detail: "", run: () => open(href) }];
@@ -194,23 +202,26 @@ function resultsOf(
     const search = { as: "dns", ...(dns.tag === "" ? {} : { tag: dns.tag }) };
     return [lookup(`Look up ${text} in DNS`, hrefOf(to, search))];
   }
-  const found = searchNames(services.value, text, RESULTS_MAX).map(({ service }) =>
-    serviceResult(service, dc),
-  );
+  /** Returns a group's first results, and a row that says so if more match. */
+  const first = (group: string, find: (max: number) => readonly Result[]): readonly Result[] => {
+    const limit = limitOf(limits, group);
+    const some = find(limit + 1);
+    const name = `More ${group.toLowerCase()} match`;
+    const more = { group, name, icon: Ellipsis, detail: "Show more" };
+    return some.length > limit ? [...some.slice(0, limit), more] : some;
+  };
   const nodes = (catalog.value.value?.Nodes ?? []).map(({ Node }) => ({ name: Node }));
   return [
     ...(session === undefined ? [] : [sessionResult(session, dc)]),
     ...(tokenById === undefined ? [] : [tokenResult(tokenById, dc)]),
-    ...found,
-    ...nodeResults(text, dc),
-    ...keys.slice(0, RESULTS_MAX).map((key) => ({
-      group: "Keys",
-      name: key,
-      detail: "",
-      run: () => open(hrefOf({ name: "kv", dc, path: key })),
-    })),
+    ...first("Services", (max) =>
+      searchNames(services.value, text, max).map(({ service }) => serviceResult(service, dc)),
+    ),
+    ...first("Nodes", (max) => nodeResults(text, dc, max)),
+    ...first("Instances", (max) => instances.slice(0, max).map((one) => instanceResult(one, dc))),
+    ...first("Keys", (max) => keys.slice(0, max).map((key) => keyResult(key, dc))),
     ...(text.includes("/") && keys.length === 0 ? [newKeyResult(text, dc)] : []),
-    ...tagResults(text, dc),
+    ...first("Tags", (max) => tagResults(text, dc, max)),
     ...generalActions(text),
     ...objectActions(text, services.value, nodes),
     lookup(`Look up "${text}"`, hrefOf({ name: "lookup", dc, service: text })),
@@ -247,6 +258,24 @@ function serviceResult({ name, status, passing, total }: ServiceHealth, dc: stri
   };
 }
 
+function instanceResult({ id, node, address, status, record }: Instance, dc: string): Result {
+  const service = record.Service.Service;
+  return {
+    group: "Instances",
+    name: id,
+    status,
+    detail: `${address} on ${node}`,
+    run: () => open(hrefOf({ name: "service", dc, service, instance: { node, id } })),
+  };
+}
+
+const keyResult = (path: string, dc: string): Result => ({
+  group: "Keys",
+  name: path,
+  detail: "",
+  run: () => open(hrefOf({ name: "kv", dc, path })),
+});
+
 const sessionResult = ({ Name, ID, Node: node }: Session, dc: string): Result => ({
   group: "Sessions",
   name: Name || ID,
@@ -270,7 +299,7 @@ function newKeyResult(key: string, dc: string): Result {
 /**
  * Returns the nodes whose name matches the text, or whose address does if the text looks like one.
  */
-function nodeResults(text: string, dc: string): readonly Result[] {
+function nodeResults(text: string, dc: string, max: number): readonly Result[] {
   const broken = new Set(brokenNodes.value);
   const isAddress = /^[\d.]+$|:/.test(text);
   const items = (catalog.value.value?.Nodes ?? []).map(({ Node: node, Address }) => ({
@@ -279,7 +308,7 @@ function nodeResults(text: string, dc: string): readonly Result[] {
     node,
     address: Address,
   }));
-  return searchNames(items, text, RESULTS_MAX).map(({ node, address, isBroken }) => ({
+  return searchNames(items, text, max).map(({ node, address, isBroken }) => ({
     group: "Nodes",
     name: node,
     detail: address,
@@ -296,8 +325,8 @@ const tags = computed(() => {
   return [...counts].map(([name, count]) => ({ name, count }));
 });
 
-function tagResults(text: string, dc: string): readonly Result[] {
-  return searchNames(tags.value, text, RESULTS_MAX).map(({ name, count }) => ({
+function tagResults(text: string, dc: string, max: number): readonly Result[] {
+  return searchNames(tags.value, text, max).map(({ name, count }) => ({
     group: "Tags",
     icon: Tag,
     name,

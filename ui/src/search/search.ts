@@ -11,7 +11,8 @@ export interface Result {
   readonly detail: string;
   readonly status?: Status;
   readonly icon?: string;
-  readonly run: () => void;
+  /** Absent for the row that extends its group. */
+  readonly run?: () => void;
 }
 
 export interface Searchable {

@@ -2,65 +2,53 @@
  * Forms for changes that the agent of a node makes: they wait until it has confirmed, or show the
  * command to run there.
  */
-import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
-import { isForbidden } from "../api/errors.ts";
-import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
-import { endMaintenance, startMaintenance, type AgentTarget } from "./agent-changes.ts";
-import { isMaintenanceCheck } from "../../../src/status/index.ts";
-import { sayChanged } from "../components/messages.tsx";
+import { Fragment, type ComponentChildren } from "preact";
+import { useAction, type Action } from "../api/action.ts";
+import { useDraft } from "../api/draft.ts";
+import type { WriteNeed } from "../api/permission.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { Command } from "../components/states.tsx";
-import { shellWord } from "../components/command-line.ts";
+import { changeMaintenance, commandsOf, nameOf, type AgentTarget } from "./agent-changes.ts";
 import "./agent-form.css";
 
-export interface AgentFormProps {
-  readonly node: string;
-  /** The permission for the change. */
-  readonly need: WriteNeed;
-  readonly title: string;
+interface AgentFormProps {
+  readonly action: Action;
+  /** The form's heading, if it shares its dialog with other forms. */
+  readonly title?: string | undefined;
   readonly button: string;
-  readonly style: "primary" | "danger";
-  /** Does the same on the machine of the agent. */
-  readonly command: string;
-  readonly run: () => Promise<void>;
-  /** Set if the form fills its dialog. It then has no heading, and ends in the dialog's footer. */
+  readonly busyText: string;
+  readonly style?: "primary" | "danger";
+  readonly isDisabled?: boolean;
+  /** Set if the form fills its dialog, and so ends in the dialog's footer. */
   readonly cancel?: (() => void) | undefined;
   readonly children: ComponentChildren;
 }
 
 export function AgentForm(props: AgentFormProps) {
-  const { node, title, button, style, command, run, cancel, children } = props;
-  const [state, setState] = useState<"ready" | "waiting" | Error>("ready");
-  const obstacle = useWriteObstacle([props.need]);
-  const isWaiting = state === "waiting";
-  const submit = async (): Promise<void> => {
-    setState("waiting");
-    try {
-      await run();
-    } catch (error) {
-      setState(error as Error);
-    }
-  };
+  const { action, title, button, busyText, style = "primary", cancel, children } = props;
+  const commands = action.problem === undefined ? [] : commandsOf(action.problem);
   return (
-    <form
-      class="agent-form"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (!isWaiting) void submit();
-      }}
-    >
-      {cancel === undefined && <h3>{title}</h3>}
+    <form class="agent-form" onSubmit={action.submit}>
+      {title !== undefined && <h3>{title}</h3>}
       {children}
-      {state instanceof Error && <AgentFailure node={node} error={state} command={command} />}
+      {action.obstacle !== "" && <p class="finding">{action.obstacle}</p>}
+      <ActionProblem action={action}>
+        {commands.map(({ node, command }, at) => (
+          <Fragment key={at}>
+            {commands[at - 1]?.node !== node && <p>Run this on {node} instead:</p>}
+            <Command text={command} />
+          </Fragment>
+        ))}
+      </ActionProblem>
       <div class={cancel === undefined ? "" : "actions"}>
-        <button
+        <ActionButton
+          {...{ action, busyText }}
           type="submit"
           class={style}
-          disabled={isWaiting || obstacle !== ""}
-          title={obstacle}
+          disabled={props.isDisabled === true}
         >
-          {isWaiting ? `Waiting for the agent on ${node}` : button}
-        </button>
+          {button}
+        </ActionButton>
         {cancel !== undefined && (
           <button type="button" onClick={cancel}>
             Cancel
@@ -71,96 +59,59 @@ export function AgentForm(props: AgentFormProps) {
   );
 }
 
-export function AgentFailure({
-  node,
-  error,
-  command,
-}: Pick<AgentFormProps, "node" | "command"> & { readonly error: Error }) {
-  const isDenied = isForbidden(error);
-  return (
-    <div role="alert">
-      <p class="field-error">{error.message.replace(/^(rpc error making call: )+/, "")}.</p>
-      {!isDenied && (
-        <>
-          <p>Run this on {node} instead:</p>
-          <Command text={command} />
-        </>
-      )}
-    </div>
-  );
-}
-
-export interface MaintenanceProps extends Pick<AgentFormProps, "cancel"> {
+interface MaintenanceProps {
   readonly target: AgentTarget;
   readonly need: WriteNeed;
-  /** All checks of the node. */
-  readonly checks: readonly {
-    readonly CheckID: string;
-    readonly ServiceID: string;
-    readonly Notes: string;
-  }[];
+  /** The reason for the target's maintenance when the dialog opened; undefined if it was off. */
+  readonly from: string | undefined;
   readonly close: () => void;
+  /** Whether the form shares the dialog of an instance with other forms. */
+  readonly isSection?: boolean;
 }
 
 /** Starts or ends the maintenance mode of an instance or a node. */
-export function Maintenance({ target, need, checks, close, cancel }: MaintenanceProps) {
+export function Maintenance({ target, need, from, close, isSection = false }: MaintenanceProps) {
   const { node, serviceId } = target;
-  const [reason, setReason] = useState("");
-  const name = serviceId === "" ? node : serviceId;
-  const option = serviceId === "" ? "" : ` -service=${shellWord(serviceId)}`;
-  const active = checks.find((one) => isMaintenanceCheck(one) && one.ServiceID === serviceId);
+  const name = nameOf(target);
+  const isStart = from === undefined;
+  const draft = useDraft(`maintenance ${node}/${serviceId}`, { reason: "" });
+  const change = { ...target, from, to: isStart ? draft.value.reason : undefined };
+  const text = `${isStart ? "Started" : "Ended"} maintenance on ${name}`;
+  const action = useAction("change-maintenance", {
+    target: `${node}/${serviceId}`,
+    job: `${isStart ? "start" : "end"} maintenance on ${name}`,
+    needs: [need],
+    draft,
+    run: (api) => changeMaintenance(api, [change], () => text),
+    onDone: close,
+  });
 
-  if (active !== undefined) {
-    const end = async (): Promise<void> => {
-      await endMaintenance(target);
-      sayChanged(`Ended maintenance on ${name}`, () => startMaintenance(active.Notes)(target));
-      close();
-    };
-    return (
-      <AgentForm
-        node={node}
-        need={need}
-        title="Maintenance mode is on"
-        button="End maintenance"
-        style="primary"
-        command={`rollcall maint -disable${option}`}
-        run={end}
-        cancel={cancel}
-      >
-        <p>Reason: {active.Notes}</p>
-      </AgentForm>
-    );
-  }
-
-  const start = async (): Promise<void> => {
-    await startMaintenance(reason)(target);
-    sayChanged(`Started maintenance on ${name}`, () => endMaintenance(target));
+  const isOfNode = isSection && serviceId === "";
+  const ownTitle = isStart ? "Maintenance mode" : "Maintenance mode is on";
+  const cancel = (): void => {
+    draft.discard();
     close();
   };
   return (
     <AgentForm
-      node={node}
-      need={need}
-      title="Maintenance mode"
-      button="Start maintenance"
-      style="primary"
-      command={`rollcall maint -enable${option} -reason=${shellWord(reason)}`}
-      run={start}
-      cancel={cancel}
+      action={action}
+      title={isOfNode ? `Node ${node} is in maintenance` : isSection ? ownTitle : undefined}
+      button={`${isStart ? "Start" : "End"} ${isOfNode ? "node " : ""}maintenance`}
+      busyText={`Waiting for the agent on ${node}`}
+      cancel={isSection ? undefined : cancel}
     >
       <p>
-        Lookups skip {serviceId === "" ? `the instances on ${node}` : "this instance"} until you end
+        Lookups skip {serviceId === "" ? `all instances on ${node}` : "this instance"} until you end
         maintenance.
       </p>
-      <label>
-        Reason
-        <input
-          required
-          autofocus
-          value={reason}
-          onInput={(event) => setReason(event.currentTarget.value)}
-        />
-      </label>
+      {isStart ? (
+        <label>
+          Reason
+          <input required autofocus {...draft.bind("reason")} />
+        </label>
+      ) : (
+        <p>Reason: {from}</p>
+      )}
     </AgentForm>
   );
 }

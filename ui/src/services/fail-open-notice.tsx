@@ -1,8 +1,8 @@
 /** Shows that a service fails open, and turns that on or off. */
 import { statusOfChecks } from "../../../src/status/index.ts";
-import { useWriteObstacle } from "../api/permission.ts";
+import { useAction, type Action } from "../api/action.ts";
+import { ActionButton, ActionProblem } from "../components/action-button.tsx";
 import { Dialog } from "../components/dialog.tsx";
-import { say, sayChanged } from "../components/messages.tsx";
 import { setFailOpen, useFailOpen, type FailOpenState } from "./fail-open.ts";
 import type { ServiceView } from "./service-view.ts";
 
@@ -18,9 +18,7 @@ export interface FailOpenSwitch {
   readonly state: FailOpenState | "off" | undefined;
   /** Whether failing checks leave DNS without an instance. */
   readonly isDown: boolean;
-  /** Why the user cannot change the state, or "". */
-  readonly obstacle: string;
-  readonly toggle: () => Promise<void>;
+  readonly toggle: Action;
 }
 
 export function useFailOpenSwitch({
@@ -36,18 +34,15 @@ export function useFailOpenSwitch({
 
   const name = service.toLowerCase();
   const states = useFailOpen(`${dc} ${service} ${isDown}`, (other) => other === name);
-  const obstacle = useWriteObstacle([["service", service]]);
 
   const isOn = states?.has(name) === true;
-  const toggle = (): Promise<void> =>
-    setFailOpen(service, dc, !isOn).then(
-      () =>
-        sayChanged(`Fail-open is ${isOn ? "off" : "on"} for ${service}`, () =>
-          setFailOpen(service, dc, isOn),
-        ),
-      (error: Error) => say(`${service}: ${error.message}`, { isError: true }),
-    );
-  return { state: states && (states.get(name) ?? "off"), isDown, obstacle, toggle };
+  const toggle = useAction("set-fail-open", {
+    target: name,
+    job: `turn ${isOn ? "off" : "on"} fail-open for ${service}`,
+    needs: [["service", service]],
+    run: (api) => setFailOpen(api, service, dc, !isOn),
+  });
+  return { state: states && (states.get(name) ?? "off"), isDown, toggle };
 }
 
 interface NoticeProps {
@@ -57,45 +52,42 @@ interface NoticeProps {
 }
 
 export function FailOpenNotice({ failOpen, isOffered }: NoticeProps) {
-  const { state, isDown, obstacle, toggle } = failOpen;
+  const { state, isDown, toggle } = failOpen;
   if (state === undefined || (state === "off" && !(isDown && isOffered))) return null;
   return (
     <p class="banner">
       <span>{TEXTS[state]}</span>
-      <button
-        type="button"
-        disabled={obstacle !== ""}
-        title={obstacle}
-        onClick={() => void toggle()}
-      >
+      <ActionButton action={toggle}>
         {state === "off" ? "Fail open" : "Turn off fail-open"}
-      </button>
+      </ActionButton>
     </p>
   );
 }
 
 export function FailOpenDialog({
-  failOpen: { state, obstacle, toggle },
+  failOpen: { state, toggle },
   close,
 }: Readonly<{ failOpen: FailOpenSwitch; close: () => void }>) {
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    if ((await toggle.run())?.outcome === "done") close();
+  };
   return (
     <Dialog title="Fail open" onClose={close}>
-      <h2>Fail open?</h2>
-      <p>{TEXTS.off}</p>
-      {obstacle !== "" && <p class="finding">{obstacle}</p>}
-      <div class="actions">
-        <button
-          type="button"
-          class="primary"
-          disabled={obstacle !== "" || state !== "off"}
-          onClick={() => void toggle().then(close)}
-        >
-          Fail open
-        </button>
-        <button type="button" autofocus onClick={close}>
-          Cancel
-        </button>
-      </div>
+      <form onSubmit={(event) => void submit(event)}>
+        <h2>Fail open?</h2>
+        <p>{TEXTS.off}</p>
+        {toggle.obstacle !== "" && <p class="finding">{toggle.obstacle}</p>}
+        <ActionProblem action={toggle} />
+        <div class="actions">
+          <ActionButton action={toggle} type="submit" class="primary" disabled={state !== "off"}>
+            Fail open
+          </ActionButton>
+          <button type="button" autofocus onClick={close}>
+            Cancel
+          </button>
+        </div>
+      </form>
     </Dialog>
   );
 }

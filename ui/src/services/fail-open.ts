@@ -2,10 +2,11 @@
  * The services that fail open (src/rpc/feeds/fail-open.ts), and the write that switches it on or
  * off.
  */
-import type { CallOptions, ExplainedInstances } from "@rollcall/client";
+import type { CallOptions, Client, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
-import { polled, reloadQueries, useLive } from "../api/live-query.ts";
+import { polled, useLive } from "../api/live-query.ts";
+import { done, refused, type Result } from "../api/result.ts";
 
 const Kind = "service-defaults";
 const KEY = "fail-open";
@@ -48,30 +49,31 @@ async function isActive(path: string, options: CallOptions): Promise<boolean> {
   return (value as ExplainedInstances).FailOpen === true;
 }
 
-/**
- * Keeps all other fields, and deletes an entry that has none.
- *
- * @throws {Error} if the entry changes meanwhile
- */
-export async function setFailOpen(Name: string, viewed: string, isOn: boolean): Promise<void> {
-  const { config } = client.peek();
+/** Keeps all other fields, and deletes an entry that has none. */
+export async function setFailOpen(
+  api: Client,
+  Name: string,
+  viewed: string,
+  isOn: boolean,
+): Promise<Result> {
+  const { config } = api;
   // The primary datacenter compares the index, and its replicas have other ones.
   const dc = viewed === agentSettings.datacenter ? agentSettings.primaryDatacenter : viewed;
   const stored = await config.get(Kind, Name, { dc });
-  const { [KEY]: _, ...others } = stored?.Meta ?? {};
+  const { [KEY]: before, ...others } = stored?.Meta ?? {};
+  const state = isOn ? "on" : "off";
+  if ((before === "true") === isOn) return refused(`it is already ${state}`);
+
   const Meta = isOn ? { ...others, [KEY]: "true" } : others;
   const entry = { Name, ...stored, Kind, Meta } as const;
   const isEmpty = Object.entries(entry).every(
     ([field, value]) => IDENTITY.test(field) || ["{}", '""'].includes(JSON.stringify(value)),
   );
   const options = { dc, cas: stored?.ModifyIndex ?? 0 };
-  const isWritten = isEmpty
-    ? stored === undefined || (await config.delete(Kind, Name, options))
-    : await config.set(entry, options);
-  reloadQueries();
-  if (!isWritten) {
-    throw new Error(
-      `Its ${Kind} entry changed in the meantime. Try again. For another datacenter, open the UI on one of its agents.`,
-    );
-  }
+  const isWritten = await (isEmpty
+    ? config.delete(Kind, Name, options)
+    : config.set(entry, options));
+  return isWritten
+    ? done(`Fail-open is ${state} for ${Name}`, (own) => setFailOpen(own, Name, viewed, !isOn))
+    : refused(`someone else changed its ${Kind} entry. Try again`);
 }

@@ -1,7 +1,6 @@
 /** Edits where a service's prepared query fails over to, and forces a failover. */
 import type { PreparedQuery } from "@rollcall/client";
 import { useState } from "preact/hooks";
-import { hasLiveAgent } from "../../../src/status/index.ts";
 import { client } from "../api/connection.ts";
 import { useLoaded } from "../api/live-query.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
@@ -11,8 +10,10 @@ import { resolveQuery } from "../map/failover.ts";
 import { FailoverFields } from "../queries/failover-fields.tsx";
 import { isTemplate, labelOf, selects } from "../queries/query-draft.ts";
 import { QueryForm, useQueryDraft } from "../queries/query-form.tsx";
+import { setQueryValue } from "../navigation/location.ts";
 import { dnsNameOf } from "../components/dns-name.tsx";
 import { MaintenanceForm, type DialogProps } from "./maintenance-dialog.tsx";
+import { canDrain, isFailedOver } from "./maintenance.ts";
 import { isServing, type ServiceView } from "./service-view.ts";
 
 export function FailoverDialog({ view, close }: DialogProps) {
@@ -29,7 +30,7 @@ export function FailoverDialog({ view, close }: DialogProps) {
     <Dialog title={title} onClose={close}>
       <DialogHeading text={title} close={close} />
       {error !== undefined && <CardFailure error={error} needs="`query:read`" />}
-      {isForcing && <MaintenanceForm {...{ view, close }} mode="start" />}
+      {isForcing && <MaintenanceForm {...{ view, close }} mode="failover" />}
       {!isForcing && queries !== undefined && !failover.isLoading && (
         <Targets
           key={stored?.ID}
@@ -80,6 +81,11 @@ function Targets({ view, queries, stored, force, close }: TargetsProps) {
           <button type="button" disabled={obstacle !== ""} onClick={force}>
             Fail over now…
           </button>
+          {view.instances.some(isFailedOver) && (
+            <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
+              Fail back…
+            </button>
+          )}
         </div>
       )}
     </QueryForm>
@@ -94,7 +100,7 @@ function findObstacle({ dc, instances, failover: { value } }: ServiceView): stri
   ) {
     return "No target is known to have a healthy instance that matches the query.";
   }
-  return instances.filter(isServing).every(hasLiveAgent)
+  return instances.filter(isServing).every(canDrain)
     ? ""
-    : `Some instances in ${dc} have no agent, so they cannot enter maintenance.`;
+    : `Some instances in ${dc} cannot enter maintenance, because no running agent manages them.`;
 }

@@ -1,102 +1,102 @@
 /** The menu of an instance: maintenance mode and deregistration. */
 import { Ellipsis } from "lucide-static";
 import { useState } from "preact/hooks";
-import { deregister } from "./agent-changes.ts";
-import { client } from "../api/connection.ts";
-import { useAllowed } from "../api/permission.ts";
 import { hasAgent, hasLiveAgent, type Instance } from "../../../src/status/index.ts";
-import { AgentForm, Maintenance } from "./agent-form.tsx";
+import { useAction } from "../api/action.ts";
+import { useAllowed } from "../api/permission.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
-import { sayChanged } from "../components/messages.tsx";
-import { shellWord } from "../components/command-line.ts";
 import { Icon } from "../components/icon.tsx";
+import { AgentForm, Maintenance } from "./agent-form.tsx";
+import { deregister, hasWrapper } from "./deregister.ts";
+import { nodeReasonOf, ownReasonOf } from "./maintenance.ts";
 
-export function InstanceActions({ instance }: { readonly instance: Instance }) {
-  const [isOpen, setOpen] = useState(false);
+type InstanceProps = Readonly<{ dc: string; instance: Instance }>;
+type ActionsProps = InstanceProps & Readonly<{ close: () => void }>;
+
+export function InstanceActions({ dc, instance }: InstanceProps) {
+  // The forms act on the instance that the user has seen, and stay if its agent fails meanwhile.
+  const [seen, setSeen] = useState<Instance>();
   return (
     <>
       <button
         type="button"
         class="plain small square"
         aria-label={`Actions for ${instance.id}`}
-        onClick={() => setOpen(true)}
+        onClick={() => setSeen(instance)}
       >
         <Icon of={Ellipsis} />
       </button>
-      {isOpen && <ActionsDialog instance={instance} close={() => setOpen(false)} />}
+      {seen && <ActionsDialog dc={dc} instance={seen} close={() => setSeen(undefined)} />}
     </>
   );
 }
 
-interface ActionsProps {
-  readonly instance: Instance;
-  readonly close: () => void;
-}
-
-function ActionsDialog({ instance, close }: ActionsProps) {
+function ActionsDialog({ dc, instance, close }: ActionsProps) {
   const { id, node, address, record } = instance;
-  const service = record.Service.Service;
-  const mayWrite = useAllowed("service", service, "write");
+  const nodeReason = nodeReasonOf(instance);
   return (
     <Dialog title={`Actions for ${id}`} onClose={close}>
       <DialogHeading text={id} close={close} />
       <p class="detail">
         {address} on node {node}
       </p>
-      {!mayWrite && hasLiveAgent(instance) && (
-        <p class="finding">Your token needs service:write on {service}.</p>
+      {hasLiveAgent(instance) && nodeReason !== undefined && (
+        <Maintenance
+          target={{ dc, node, serviceId: "" }}
+          need={["node", node]}
+          from={nodeReason}
+          close={close}
+          isSection
+        />
       )}
       {hasLiveAgent(instance) && (
         <Maintenance
-          target={{ node, serviceId: id }}
-          need={["service", service]}
-          checks={record.Checks ?? []}
+          target={{ dc, node, serviceId: id }}
+          need={["service", record.Service.Service]}
+          from={ownReasonOf(instance)}
           close={close}
+          isSection
         />
       )}
-      <Deregistration instance={instance} close={close} />
+      {hasWrapper(instance) ? (
+        <section class="agent-form">
+          <h3>Deregister</h3>
+          <p>
+            {id} runs under <code>rollcall run</code>, which would register it again. Use
+            maintenance to stop its traffic, or stop <code>rollcall run</code> on {node} to remove
+            it.
+          </p>
+        </section>
+      ) : (
+        <Deregistration {...{ dc, instance, close }} />
+      )}
     </Dialog>
   );
 }
 
-/**
- * Shows the form that deregisters an instance. That happens at its agent, or in the catalog if the
- * node has failed or has no agent.
- */
-function Deregistration({ instance, close }: ActionsProps) {
-  const { id, node, record } = instance;
-  const { catalog } = client.value;
-  const isExternal = !hasAgent(instance);
+function Deregistration({ dc, instance, close }: ActionsProps) {
+  const { key, id, node, address, record } = instance;
   // The catalog also lets a token that can write the node remove its services.
   const isByNode = useAllowed("node", node, "write") && !hasLiveAgent(instance);
-  const run = async (): Promise<void> => {
-    if (hasLiveAgent(instance)) await deregister({ node, serviceId: id });
-    else await catalog.deregister({ Node: node, ServiceID: id });
-    const { Node, Service, Checks } = record;
-    const restore = (): Promise<void> =>
-      catalog.register({
-        Node: node,
-        Address: Node.Address,
-        SkipNodeUpdate: true,
-        Service: Service as object,
-        Checks: (Checks ?? []).filter(({ ServiceID }) => ServiceID === id) as object[],
-      });
-    sayChanged(`Deregistered ${id} on ${node}`, isExternal ? restore : undefined);
-    close();
-  };
+  const action = useAction("deregister-instance", {
+    target: key,
+    job: `deregister ${id}`,
+    needs: [isByNode ? ["node", node] : ["service", record.Service.Service]],
+    run: (api) => deregister(api, dc, instance),
+    onDone: close,
+  });
   return (
     <AgentForm
-      node={node}
-      need={isByNode ? ["node", node] : ["service", record.Service.Service]}
+      action={action}
       title="Deregister"
       button={`Deregister ${id}`}
+      busyText={hasLiveAgent(instance) ? `Waiting for the agent on ${node}` : "Deregistering"}
       style="danger"
-      command={`rollcall services deregister -id=${shellWord(id)}`}
-      run={run}
     >
       <p>
-        Removes {id} at {instance.address} on {node} from the catalog.
-        {!isExternal && " To bring it back, its owner must register it again."}
+        Removes {id} at {address} on {node} from the catalog.
+        {hasAgent(instance) &&
+          " It comes back if its app or a config file registers it again. To keep it out of lookups, use maintenance."}
       </p>
     </AgentForm>
   );

@@ -15,6 +15,7 @@ import { Headings } from "../components/rows.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import type { FailoverTarget } from "../map/failover.ts";
 import { InstanceActions } from "./instance-actions.tsx";
+import { isServer } from "./maintenance.ts";
 import { describeInstance, describeSince, type ServiceView } from "./service-view.ts";
 import "./instance-table.css";
 
@@ -131,7 +132,7 @@ function InstanceRow({
           </span>
         )}
         <span role="cell" class="row-actions">
-          {isLocal && <InstanceActions instance={instance} />}
+          {isLocal && !isServer(instance) && <InstanceActions dc={view.dc} instance={instance} />}
         </span>
       </div>
       {isOpen && renderDetails !== undefined && (

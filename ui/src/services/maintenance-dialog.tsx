@@ -1,37 +1,49 @@
 /** Starts or ends maintenance mode for several of a service's instances at once. */
 import { useState } from "preact/hooks";
-import { hasLiveAgent, isMaintenanceCheck, type Instance } from "../../../src/status/index.ts";
-import { useWriteObstacle } from "../api/permission.ts";
-import { shellWord } from "../components/command-line.ts";
+import type { Instance } from "../../../src/status/index.ts";
+import { useAction } from "../api/action.ts";
+import { useDraft } from "../api/draft.ts";
+import { countInstances } from "../components/count-of.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Findings } from "../components/findings.tsx";
-import { sayChanged } from "../components/messages.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
-import { endMaintenance, startMaintenance } from "./agent-changes.ts";
-import { AgentFailure } from "./agent-form.tsx";
+import { hrefOf } from "../navigation/location.ts";
+import { changeMaintenance } from "./agent-changes.ts";
+import { AgentForm } from "./agent-form.tsx";
+import {
+  canDrain,
+  drainedNodesOf,
+  FAILOVER_MARK,
+  isFailedOver,
+  isServer,
+  likelyToEnd,
+  ownReasonOf,
+} from "./maintenance.ts";
 import { isServing, type ServiceView } from "./service-view.ts";
-import { countInstances } from "../components/count-of.ts";
 
-type Mode = "start" | "end";
+type Mode = "start" | "end" | "failover";
 export type DialogProps = Readonly<{ view: ServiceView; close: () => void }>;
 
-/** Returns the reason for the instance's own maintenance, as opposed to its node's. */
-const reasonOf = ({ id, record }: Instance): string | undefined =>
-  record.Checks?.find((check) => isMaintenanceCheck(check) && check.ServiceID === id)?.Notes;
-
-/** Starts maintenance with a reason, or ends it without one. */
-const setMaintenance = ({ node, id }: Instance, reason: string | undefined): Promise<void> =>
-  (reason === undefined ? endMaintenance : startMaintenance(reason))({ node, serviceId: id });
+const NODES_MAX = 5;
 
 export function MaintenanceDialog({ view, close }: DialogProps) {
-  const [canEnd] = useState(view.instances.some((one) => reasonOf(one) !== undefined));
+  const [canEnd] = useState(view.instances.some((one) => ownReasonOf(one) !== undefined));
   const [mode, setMode] = useState<Mode>(canEnd ? "end" : "start");
   const title = `Maintenance for ${view.service}`;
 
   return (
     <Dialog title={title} onClose={close}>
       <DialogHeading text={title} close={close} />
+      {[...drainedNodesOf(view.instances)].slice(0, NODES_MAX).map(([node, reason]) => (
+        <p key={node} class="finding">
+          Lookups skip the instances on{" "}
+          <a href={hrefOf({ name: "node", dc: view.dc, node }, { action: "maintenance" })}>
+            {node}
+          </a>{" "}
+          until you end that node's maintenance: {reason}
+        </p>
+      ))}
       {canEnd && (
         <div>
           <Segmented<Mode>
@@ -58,82 +70,68 @@ interface FormProps extends DialogProps {
 }
 
 export function MaintenanceForm({ view, mode, close }: FormProps) {
-  const { service, instances } = view;
-  const isStart = mode === "start";
+  const { service, dc, instances } = view;
+  const isStart = mode !== "end";
   const canChange = (one: Instance): boolean =>
-    hasLiveAgent(one) && (reasonOf(one) === undefined) === isStart;
-  const [keys, setKeys] = useState(instances.map(({ key }) => key));
-  const [reason, setReason] = useState("");
-  const [waitingFor, setWaitingFor] = useState("");
-  const [failures, setFailures] = useState<readonly (readonly [Instance, Error])[]>([]);
-
+    canDrain(one) && (ownReasonOf(one) === undefined) === isStart;
+  const [initial] = useState({
+    reason: "",
+    keys: (isStart ? instances : likelyToEnd(instances)).map(({ key }) => key),
+  });
+  const draft = useDraft(`${mode} maintenance ${service}`, initial, ({ reason }) => reason !== "");
+  const { reason, keys } = draft.value;
   const selected = instances.filter((one) => canChange(one) && keys.includes(one.key));
-  const obstacle = useWriteObstacle([["service", service]]);
-  const flags = isStart ? `-enable -reason=${shellWord(reason)}` : "-disable";
 
-  const submit = async (event: Event): Promise<void> => {
-    event.preventDefault();
-    const failed = new Map<Instance, Error>();
-    for (const one of selected) {
-      setWaitingFor(one.node);
-      await setMaintenance(one, isStart ? reason : undefined).catch((error: Error) =>
-        failed.set(one, error),
-      );
-    }
-    setWaitingFor("");
-    setFailures([...failed]);
-
-    const changed = selected.filter((one) => !failed.has(one));
-    if (changed.length > 0) {
-      const text = `${isStart ? "Started" : "Ended"} maintenance on ${countInstances(changed.length)} of ${service}`;
-      sayChanged(text, () => Promise.all(changed.map((one) => setMaintenance(one, reasonOf(one)))));
-    }
-    if (failed.size === 0) close();
+  const to = isStart ? `${mode === "failover" ? FAILOVER_MARK : ""}${reason}` : undefined;
+  const changes = selected.map((one) => ({
+    dc,
+    node: one.node,
+    serviceId: one.id,
+    from: ownReasonOf(one),
+    to,
+  }));
+  const describe = (count: number): string =>
+    `${isStart ? "Started" : "Ended"} maintenance on ${countInstances(count)} of ${service}`;
+  const action = useAction("change-service-maintenance", {
+    target: service,
+    job: `${isStart ? "start" : "end"} maintenance for ${service}`,
+    needs: [["service", service]],
+    draft,
+    run: (api) => changeMaintenance(api, changes, describe),
+    onDone: close,
+  });
+  const cancel = (): void => {
+    draft.discard();
+    close();
   };
 
   return (
-    <form class="agent-form" onSubmit={(event) => void submit(event)}>
+    <AgentForm
+      {...{ action, cancel }}
+      button={`${isStart ? "Start" : "End"} maintenance`}
+      busyText="Waiting for the agents"
+      isDisabled={selected.length === 0}
+    >
       <p class="detail">
         {isStart
           ? "Lookups skip the selected instances until you end maintenance. They keep running."
           : "Lookups return the selected instances again if their checks pass."}
+        {!isStart &&
+          instances.some(isFailedOver) &&
+          " To fail back, end the failover's maintenance."}
       </p>
-      <InstanceChoice {...{ instances, selected, canChange, setKeys }} />
+      <InstanceChoice
+        {...{ instances, selected, canChange }}
+        setKeys={(chosen) => draft.set({ reason, keys: chosen })}
+      />
       {isStart && (
         <label>
           Reason
-          <input
-            ref={focus}
-            required
-            autofocus
-            value={reason}
-            onInput={(event) => setReason(event.currentTarget.value)}
-          />
+          <input ref={focus} required autofocus {...draft.bind("reason")} />
         </label>
       )}
-      <Findings texts={[obstacle || (isStart ? describeOutage(view, selected) : "")]} />
-      {failures.map(([{ key, node, id }, error]) => (
-        <AgentFailure
-          key={key}
-          {...{ node, error }}
-          command={`rollcall maint ${flags} -service=${shellWord(id)}`}
-        />
-      ))}
-      <div class="actions">
-        <button
-          type="submit"
-          class="primary"
-          disabled={obstacle !== "" || waitingFor !== "" || selected.length === 0}
-        >
-          {waitingFor === ""
-            ? `${isStart ? "Start" : "End"} maintenance`
-            : `Waiting for ${waitingFor}`}
-        </button>
-        <button type="button" onClick={close}>
-          Cancel
-        </button>
-      </div>
-    </form>
+      <Findings texts={[isStart && action.obstacle === "" ? describeOutage(view, selected) : ""]} />
+    </AgentForm>
   );
 }
 
@@ -188,7 +186,9 @@ function InstanceChoice({ instances, selected, canChange, setKeys }: ChoiceProps
                 <b>{one.id}</b> <small>{one.node}</small>
               </span>
             </label>
-            <small>{hasLiveAgent(one) ? reasonOf(one) : "No running agent"}</small>
+            <small>
+              {canDrain(one) ? ownReasonOf(one) : isServer(one) ? "Server" : "No running agent"}
+            </small>
             <StatusIcon status={one.status} />
           </li>
         ))}

@@ -8,6 +8,7 @@ import {
 } from "../../../src/status/index.ts";
 import { usePolled } from "../api/use-polled.ts";
 import { readFolders } from "../api/read-entries.ts";
+import { describeError } from "../api/errors.ts";
 import type { ServiceRollout } from "./service-view.ts";
 
 const POLL_MS = 5000;
@@ -31,7 +32,7 @@ export function useRollouts(records: readonly CheckServiceNode[]): readonly Serv
 
   return lists.flatMap((prefixes): ServiceRollout[] => {
     if (error !== undefined) {
-      const text = `unknown: ${error.message}`;
+      const text = `unknown: ${describeError(error)}`;
       return [{ ...rolloutOf(prefixes, records, undefined), prefixes, state: "unknown", text }];
     }
     if (value?.has(formatPrefixes(prefixes)) !== true) return [];

@@ -12,14 +12,17 @@ import { useState } from "preact/hooks";
 import { describeInstances, isHalted } from "../../../src/status/index.ts";
 import { agentSettings, dashboardUrlOf } from "../agent-settings.ts";
 import { catalog, faults, overview } from "../api/catalog.ts";
+import { describeError } from "../api/errors.ts";
 import { hrefOf, setQueryValue, urlOf } from "../navigation/location.ts";
 import { Icon } from "../components/icon.tsx";
 import { Menu } from "../components/menu.tsx";
 import { copy } from "../components/messages.tsx";
 import { PageHeader } from "../components/page-header.tsx";
 import { Pill } from "../components/pill.tsx";
+import { SERVERS_SERVICE } from "../map/calls.ts";
 import { healthOfInstances, STATE_ICONS, stateOf } from "../map/service-state.ts";
 import { FailOpenDialog, type FailOpenSwitch } from "./fail-open-notice.tsx";
+import { describeDrainedNodes } from "./maintenance.ts";
 import { describeCause, type ServiceView } from "./service-view.ts";
 
 /** @param error why the instances could not be read again, in which case `view` may be outdated */
@@ -40,10 +43,11 @@ export function ServiceHeader({
   const cause =
     lost?.total === 0
       ? `${lost.reason}.`
-      : describeCause(instances, catalog.value.value?.FailingChecks ?? []);
+      : describeCause(instances, catalog.value.value?.FailingChecks ?? []) ||
+        describeDrainedNodes(instances);
   const health = describeInstances(instances, faults.value);
   const detail = error
-    ? `This page shows the last known state: ${error.message}`
+    ? `This page shows the last known state: ${describeError(error)}`
     : `${isPartial ? health.replace("instance", "visible instance") : health} ${cause}`.trim();
   const pills = error ? <Pill tone="none">Health unknown</Pill> : <Pills {...view} />;
   const dashboard = dashboardUrlOf(agentSettings.dashboardUrl, service, dc);
@@ -51,10 +55,12 @@ export function ServiceHeader({
 
   return (
     <PageHeader title={service} detail={detail} pills={pills}>
-      <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
-        <Icon of={Wrench} class="desktop-only" />
-        Maintenance…
-      </button>
+      {service !== SERVERS_SERVICE && (
+        <button type="button" onClick={() => setQueryValue("action", "maintenance")}>
+          <Icon of={Wrench} class="desktop-only" />
+          Maintenance…
+        </button>
+      )}
       <button type="button" onClick={() => setQueryValue("action", "failover")}>
         <Icon of={CornerDownRight} class="desktop-only" />
         Failover…

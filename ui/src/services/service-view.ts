@@ -17,6 +17,7 @@ import { wallMs } from "../browser.ts";
 import { dayOf, timeOfDay } from "../components/time.ts";
 import type { Failover } from "../map/failover.ts";
 import { healthOfInstances } from "../map/service-state.ts";
+import { reasonIn } from "./maintenance.ts";
 
 export interface ServiceRollout extends Rollout {
   readonly prefixes: Prefixes;
@@ -41,6 +42,8 @@ export const healthKeyOf = (instances: readonly Instance[]): string =>
 /** Reports whether lookups return the instance. By default, they do despite a warning. */
 export const isServing = ({ status }: Instance): boolean =>
   !["critical", "maintenance", "restarting"].includes(status);
+
+export const isDnsLabel = (name: string): boolean => /^[\w-]{1,63}$/.test(name);
 
 export const capitalize = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
@@ -93,7 +96,12 @@ export function describeInstance(
   const sinceMs = sinceMsOf(
     failing.find(({ Node, CheckID }) => Node === cause.Node && CheckID === cause.CheckID),
   );
-  if (status === "maintenance") return { result: "In maintenance", source: cause.Notes, sinceMs };
+  if (status === "maintenance") {
+    const ofNode = reasonIn(checks, "");
+    return ofNode === undefined
+      ? { result: "In maintenance", source: cause.Notes, sinceMs }
+      : { result: "Node in maintenance", source: ofNode, sinceMs };
+  }
   if (isUnreachable(cause)) return { result: "Node unreachable", source: "Gossip", sinceMs };
 
   // The line ends with the check's target, which repeats the instance's address.

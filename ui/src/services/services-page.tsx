@@ -1,4 +1,5 @@
 /** The list of services, with those that need attention first. */
+import type { NodeService } from "@rollcall/client";
 import { useMemo } from "preact/hooks";
 import { agentSettings } from "../agent-settings.ts";
 import { catalog, faultsNote, overview } from "../api/catalog.ts";
@@ -39,6 +40,8 @@ import type { Failover } from "../map/failover.ts";
 import { useFailovers } from "../map/read-failover.ts";
 import { STATE_ICONS, stateOf } from "../map/service-state.ts";
 import { ServicesTabs } from "../components/services-tabs.tsx";
+import { Basis } from "../components/findings.tsx";
+import { describeAddressSearch, useInstancesAt } from "./use-typed-read.ts";
 import "./services.css";
 
 /** A group of the list. `attention` also has the lines of failing nodes. */
@@ -135,10 +138,13 @@ function ServiceList({ found }: { readonly found: Overview }) {
   const usage = useUsage(period === "" ? undefined : { question: "services", period });
   const verdictOf = useVerdicts(usage);
   const isFiltered = `${filter}${status}${source}${period}` !== "";
-  const matches = matcher({ filter, status, source });
+  const atAddress = useInstancesAt(filter);
+  const named = new Set(atAddress.value?.map(({ record }) => ownerOf(record.Service)));
+  const matches = matcher({ filter, status, source }, named);
   const isShown = (item: Item): boolean => matches(item) && matchesUnused(verdictOf(item.key));
   const items = sorted.filter(isFiltered ? isShown : (item) => item.isOnFailingNode !== true);
-  const reset = [dc, filter, status, source, period, sort].join("\n");
+  const doubt = describeAddressSearch(atAddress);
+  const reset = [dc, filter, status, source, period, sort, named.size].join("\n");
   const { items: held, movedCount, sortAgain, handlers } = useHeldOrder(items, keyOf, reset);
 
   const unserved = [...found.attention, ...found.onFailingNodes, ...found.maintenance].filter(
@@ -209,7 +215,10 @@ function ServiceList({ found }: { readonly found: Overview }) {
           );
         })}
       </div>
-      {held.length === 0 && (period === "" || usage !== undefined) && <NoMatch filter={filter} />}
+      <Basis texts={[doubt]} />
+      {held.length === 0 && doubt === "" && (period === "" || usage !== undefined) && (
+        <NoMatch filter={filter} />
+      )}
     </>
   );
 }
@@ -302,16 +311,25 @@ function sortedItems(found: Overview, sort: string): readonly Item[] {
   ];
 }
 
-/** Returns the test for the rows that match the filters. The rows of nodes match no filter. */
-function matcher({
-  filter,
-  status,
-  source,
-}: Readonly<Record<"filter" | "status" | "source", string>>): (item: Item) => boolean {
+/** Returns the service under which the list shows an instance. A sidecar has no row of its own. */
+const ownerOf = ({ Service, Proxy }: NodeService): string => {
+  const target = Proxy.DestinationServiceName ?? "";
+  return overview.value?.all.has(Service) ? Service : target;
+};
+
+/**
+ * Returns the test for the rows that match the filters. The rows of nodes match no filter.
+ *
+ * @param atAddress the services with an instance at the address in `filter`
+ */
+function matcher(
+  { filter, status, source }: Readonly<Record<"filter" | "status" | "source", string>>,
+  atAddress: ReadonlySet<string>,
+): (item: Item) => boolean {
   const wanted = filter.trim().toLowerCase();
   return ({ text, service }) =>
     service !== undefined &&
-    text.includes(wanted) &&
+    (text.includes(wanted) || atAddress.has(service.name)) &&
     (status === "" || STATE_ICONS[stateOf(service)] === status) &&
     (source === "" || service.sources.includes(source));
 }
@@ -323,7 +341,7 @@ function Filters({ found, sort }: { readonly found: Overview; readonly sort: str
   const sources = useMemo(() => sourcesOf(found), [found]);
   return (
     <div class="filters" role="search">
-      <TextFilter label="Filter by name or tag" />
+      <TextFilter label="Filter by name, tag or address" />
       <Choice
         name="status"
         label="State"

@@ -3,7 +3,7 @@
  * every doubt gives "unknown".
  */
 import { ApiError, type UsageReport, type UsageVerdict } from "@rollcall/client";
-import { reasonOf } from "../api/errors.ts";
+import { describeError, reasonOf } from "../api/errors.ts";
 import { parseTimeMs } from "../browser.ts";
 import { duration } from "../components/time.ts";
 
@@ -43,7 +43,7 @@ export function failureReason(error: Error, needs: string): string {
     return `Your token needs ${needs}.`;
   }
   if (status === 404) return "This agent doesn't track usage. Upgrade the agent.";
-  return `${error.message.replace(/\.$/, "")}.`;
+  return `${describeError(error).replace(/^./, (first) => first.toUpperCase())}.`;
 }
 
 /**

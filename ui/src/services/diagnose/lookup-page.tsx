@@ -14,7 +14,9 @@ import {
   lookupResult,
   lookupText,
   lookupTitle,
+  narrowSubject,
   tagFinding,
+  usualLookup,
   type AskAs,
   type LookupRequest,
   type LookupResult,
@@ -49,12 +51,13 @@ import { DiagnoseTabs } from "./diagnose-tabs.tsx";
 import "./lookup-page.css";
 
 export function LookupPage({ page }: { readonly page: Extract<Page, { name: "lookup" }> }) {
-  const as = queryValue("as", "passing") as AskAs;
+  const asked = queryValue("as");
+  const as = Object.hasOwn(ASK_AS, asked) ? (asked as AskAs) : usualLookup(page.service);
   const request: LookupRequest = {
     service: page.service,
-    as: Object.hasOwn(ASK_AS, as) ? as : "passing",
+    as,
     tag: queryValue("tag"),
-    near: queryValue("near"),
+    near: as === "dns" ? "" : queryValue("near"),
     dc: page.dc,
   };
   const { value, error, isPartial } = useLive(JSON.stringify(request), async (options) => {
@@ -123,7 +126,8 @@ function Result({
   const mayFailOver = failover.value
     ? failover.value.state !== "exhausted"
     : failover.isLoading || failover.doubt !== "";
-  const direct = lookupTitle(service, result, mayFailOver ? "Direct lookups" : "Clients");
+  const subject = narrowSubject(request, result) ?? (mayFailOver ? "Direct lookups" : "Clients");
+  const direct = lookupTitle(service, result, subject);
   const detail =
     active &&
     `Callers of ${dnsNameOf(active.name, "query")} get ${countInstances(active.answerCount)} from ${active.answering}.`;
@@ -141,7 +145,11 @@ function Result({
       <DiagnoseTabs service={service} />
       <PartialNote isPartial={isPartial} />
       <Basis
-        texts={[faultsNote.value, failover.value || returned.length > 0 ? "" : failover.doubt]}
+        texts={[
+          result.truncation,
+          faultsNote.value,
+          failover.value || returned.length > 0 ? "" : failover.doubt,
+        ]}
       />
       <Findings texts={[...unsynced, finding, sidecarFinding]} />
       <FailOpenNotice failOpen={failOpen} isOffered={!mayFailOver} />
@@ -256,7 +264,7 @@ function Questions({ request, result, page }: ResultProps) {
         label="Lookup type"
         value={request.as}
         options={Object.entries(ASK_AS)}
-        choose={(value) => setQueryValue("as", value, "passing")}
+        choose={(value) => setQueryValue("as", value, usualLookup(request.service))}
       />
       <Question
         label="Tag"
@@ -264,12 +272,14 @@ function Questions({ request, result, page }: ResultProps) {
         options={withAny("any", [...tags, request.tag])}
         choose={(value) => setQueryValue("tag", value)}
       />
-      <Question
-        label="Nearest to"
-        value={request.near}
-        options={withAny("any node", [...instances.map(({ node }) => node), request.near])}
-        choose={(value) => setQueryValue("near", value)}
-      />
+      {request.as !== "dns" && (
+        <Question
+          label="Nearest to"
+          value={request.near}
+          options={withAny("any node", [...instances.map(({ node }) => node), request.near])}
+          choose={(value) => setQueryValue("near", value)}
+        />
+      )}
       <Question
         label="Datacenter"
         value={request.dc}

@@ -17,6 +17,10 @@ test.each([
   ],
   [
     { Kind: "maintenance", CheckID: "_node_maintenance", Notes: "new disk" },
+    "Node n1 is in maintenance: new disk",
+  ],
+  [
+    { Kind: "maintenance", CheckID: "_service_maintenance:web1", Notes: "new disk" },
     "Maintenance mode is on: new disk",
   ],
   [{ Kind: "tag", Tag: "v2" }, "It does not have the v2 tag. Its tags: v1, canary"],
@@ -25,12 +29,21 @@ test.each([
     { Kind: "node-meta", Key: "zone", Value: "b" },
     "Its node does not have zone=b in its metadata.",
   ],
-  [{ Kind: "truncation", Limit: "3 addresses" }, "The DNS response is full: 3 addresses"],
   [{ Kind: "dns-token", Error: "The token lacks node:read" }, "The token lacks node:read."],
 ])("explains %o", (reason, expected) => {
   const Excluded = [{ Node: "n1", ServiceID: "web1", Reasons: [reason] }];
   const result = lookupResult({ Instances: [], Excluded }, [record("web1", ["v1", "canary"])]);
   expect(result.excluded.map(({ reasons }) => reasons)).toEqual([[expected]]);
+});
+
+test("counts an instance that only some DNS responses have room for as returned", () => {
+  const Reasons = [{ Kind: "truncation", Limit: "3 addresses" }];
+  const Excluded = [{ Node: "n1", ServiceID: "web1", Reasons }];
+  const result = lookupResult({ Instances: [], Excluded }, [record("web1")]);
+  expect(lookupTitle("web", result)).toBe("Clients get the only instance of web");
+  expect(result.truncation).toBe(
+    "Each DNS response has a random selection of these instances (3 addresses).",
+  );
 });
 
 test("says so if no instance has the tag", () => {

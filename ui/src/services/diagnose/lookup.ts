@@ -6,7 +6,8 @@ import type { CheckServiceNode, ExplainedInstances } from "@rollcall/client";
 import { agentSettings } from "../../agent-settings.ts";
 import { instanceKey, instanceOf, type Instance } from "../../../../src/status/index.ts";
 import { shellWord } from "../../components/command-line.ts";
-import type { Reason } from "../service-view.ts";
+import { NODE_MAINTENANCE } from "../maintenance.ts";
+import { isDnsLabel, type Reason } from "../service-view.ts";
 
 /** How a client asks: over HTTP, over HTTP with `?passing`, or over DNS. */
 export const ASK_AS = { http: "HTTP", passing: "HTTP, passing only", dns: "DNS" } as const;
@@ -27,7 +28,15 @@ export interface Excluded {
 export interface LookupResult {
   readonly returned: readonly Instance[];
   readonly excluded: readonly Excluded[];
+  /** A sentence if one DNS response can't hold all returned instances, or else "". */
+  readonly truncation: string;
+  /** Whether the agent's DNS token hides an instance that other clients may still get. */
+  readonly isDnsDenied: boolean;
 }
+
+/** Returns the lookup that most clients of a service make: DNS, if it can answer for the name. */
+export const usualLookup = (service: string): AskAs =>
+  agentSettings.dnsPort > 0 && isDnsLabel(service) ? "dns" : "passing";
 
 /**
  * Combines the explanation of a lookup with the details of the instances.
@@ -40,17 +49,28 @@ export function lookupResult(
   all: readonly CheckServiceNode[],
 ): LookupResult {
   const known = new Map(all.map(instanceOf).map((instance) => [instance.key, instance]));
-  const excluded = (explained.Excluded ?? []).flatMap(({ Node, ServiceID, Reasons }) => {
+  const omitted = (explained.Excluded ?? []).flatMap(({ Node, ServiceID, Reasons }) => {
     const instance = known.get(instanceKey(Node, ServiceID));
     // Deregistered between both requests.
     if (instance === undefined) return [];
-    const reasons = (Reasons ?? []).map((reason) => sentence(reason as Reason, instance));
-    return [{ instance, reasons }];
+    const causes = (Reasons ?? []) as readonly Reason[];
+    const has = (kind: Reason["Kind"]): boolean => causes.some(({ Kind }) => Kind === kind);
+    return [{ instance, has, reasons: causes.map((reason) => sentence(reason, instance)) }];
   });
-  return { returned: (explained.Instances ?? []).map(instanceOf), excluded };
+  // DNS shuffles its answers, so an instance that did not fit into this one still gets requests.
+  const rotated = omitted.filter(({ has }) => has("truncation"));
+  return {
+    returned: [
+      ...(explained.Instances ?? []).map(instanceOf),
+      ...rotated.map(({ instance }) => instance),
+    ],
+    excluded: omitted.filter(({ has }) => !has("truncation")),
+    truncation: rotated[0]?.reasons[0] ?? "",
+    isDnsDenied: omitted.some(({ has }) => has("dns-token")),
+  };
 }
 
-function sentence(reason: Reason, { record: { Checks, Service } }: Instance): string {
+function sentence(reason: Reason, { node, record: { Checks, Service } }: Instance): string {
   switch (reason.Kind) {
     case "check": {
       const name =
@@ -58,10 +78,11 @@ function sentence(reason: Reason, { record: { Checks, Service } }: Instance): st
       const [output = ""] = reason.Output.trim().split("\n");
       return `Check "${name}" is ${reason.Status}${output === "" ? "." : `: ${output}`}`;
     }
-    case "maintenance":
-      return reason.Notes === ""
-        ? "Maintenance mode is on."
-        : `Maintenance mode is on: ${reason.Notes}`;
+    case "maintenance": {
+      const isOwn = reason.CheckID !== NODE_MAINTENANCE;
+      const subject = isOwn ? "Maintenance mode is on" : `Node ${node} is in maintenance`;
+      return reason.Notes === "" ? `${subject}.` : `${subject}: ${reason.Notes}`;
+    }
     case "tag": {
       const tags = Service.Tags ?? [];
       const own = tags.length === 0 ? "It has no tags." : `Its tags: ${tags.join(", ")}`;
@@ -72,7 +93,7 @@ function sentence(reason: Reason, { record: { Checks, Service } }: Instance): st
     case "node-meta":
       return `Its node does not have ${reason.Key}=${reason.Value} in its metadata.`;
     case "truncation":
-      return `The DNS response is full: ${reason.Limit}`;
+      return `Each DNS response has a random selection of these instances (${reason.Limit}).`;
     case "dns-token":
       return `${reason.Error}.`;
   }
@@ -83,6 +104,13 @@ export const criticalChecks = (instance: Instance): readonly string[] =>
   (instance.record.Checks ?? [])
     .filter(({ Status }) => Status === "critical")
     .map((check) => sentence({ ...check, Kind: "check" }, instance));
+
+/** Returns the subject of the heading if other clients can get more than this lookup does. */
+export function narrowSubject({ as }: LookupRequest, result: LookupResult): string | undefined {
+  if (result.isDnsDenied) return "DNS lookups";
+  const skipsWarning = result.excluded.some(({ instance }) => instance.status === "warning");
+  return as === "passing" && skipsWarning ? "Passing-only lookups" : undefined;
+}
 
 export function lookupTitle(
   service: string,

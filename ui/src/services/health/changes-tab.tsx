@@ -17,6 +17,7 @@ import type { ServiceView } from "../service-view.ts";
 import { HealthFrame } from "./health-card.tsx";
 import { PAGES_MAX, selectedSpan, useHealthHistory } from "./read-health.ts";
 import "./changes-tab.css";
+import { describeError } from "../../api/errors.ts";
 
 const [DROPS_MAX, EARLIER_MAX] = [6, 30];
 
@@ -138,7 +139,11 @@ function Earlier({ dc, kind, untilMs, beforeIndex }: EarlierProps) {
       <Lines lines={lines ?? []} max={EARLIER_MAX} untilMs={untilMs} />
       {!lines?.length && (
         <p class="pad detail">
-          {error?.message ?? (value === undefined ? "Loading" : "None found.")}
+          {error
+            ? `Unknown: ${describeError(error)}.`
+            : value === undefined
+              ? "Loading"
+              : "None found."}
         </p>
       )}
     </Card>

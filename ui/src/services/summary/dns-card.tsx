@@ -3,11 +3,12 @@ import type { ExplainedInstances } from "@rollcall/client";
 import type { Status } from "../../../../src/status/index.ts";
 import { agentSettings } from "../../agent-settings.ts";
 import { usePolled } from "../../api/use-polled.ts";
+import { describeError } from "../../api/errors.ts";
 import { Card } from "../../components/card.tsx";
 import { StatusIcon } from "../../components/status-icon.tsx";
 import type { Failover } from "../../map/failover.ts";
 import { DnsName, dnsNameOf } from "../../components/dns-name.tsx";
-import { healthKeyOf, type ServiceView, type Reason } from "../service-view.ts";
+import { healthKeyOf, isDnsLabel, type ServiceView, type Reason } from "../service-view.ts";
 import { countInstances } from "../../components/count-of.ts";
 
 type Answer = readonly [status: Status, text: string];
@@ -27,7 +28,9 @@ export function DnsCard({ service, instances, failover: { value: failover } }: P
     { everyMs: POLL_MS, reloadKey: healthKeyOf(instances) },
   );
   const direct: Answer =
-    error === undefined ? (value ?? ["none", "Checking…"]) : ["none", `Unknown: ${error.message}`];
+    error === undefined
+      ? (value ?? ["none", "Checking…"])
+      : ["none", `Unknown: ${describeError(error)}`];
 
   return (
     <Card title="DNS names">
@@ -35,7 +38,7 @@ export function DnsCard({ service, instances, failover: { value: failover } }: P
         <Name
           name={dnsNameOf(service, "service")}
           answer={
-            /^[\w-]{1,63}$/.test(service)
+            isDnsLabel(service)
               ? direct
               : ["warning", "This name is not a valid DNS label. Use the HTTP API."]
           }

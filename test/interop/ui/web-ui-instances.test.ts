@@ -83,12 +83,12 @@ test("undoes the end of maintenance in its own datacenter after a switch", async
   await visit("dc1/services/web");
   await button("Actions for web").click();
   await button("End maintenance").click();
-  await shows("The only instance is healthy.");
+  await shows("Ended maintenance on web");
   await page.keyboard.press("/");
   await page.keyboard.type("switch to dc2");
   await option(/^Switch to dc2/).click();
   await page.getByRole("status").getByRole("button", { name: "Undo" }).click();
-  await shows(/^Undone/);
+  await shows("Undone: Ended maintenance on web");
   expect([await drained(dc1, "web"), await drained(dc2, "web")]).toEqual([{ web: "new disk" }, {}]);
 });
 

@@ -7,7 +7,6 @@ import { useAction } from "../api/action.ts";
 import { done, refused } from "../api/result.ts";
 import { asArguments, commandLine } from "../components/command-line.ts";
 import { ConfirmButton } from "../components/confirm-button.tsx";
-import { countInstances } from "../components/count-of.ts";
 import { Dialog, DialogHeading } from "../components/dialog.tsx";
 import { Icon } from "../components/icon.tsx";
 import { Command } from "../components/states.tsx";
@@ -59,7 +58,7 @@ function NodeMaintenance({ dc, info }: NodeProps) {
 }
 
 function RemoveNode({ dc, info }: NodeProps) {
-  const { Node: node, Services } = info;
+  const { Node: node } = info;
   const isFailed = kindOf(info) === "failed";
   // An agent knows only its own datacenter's members, where another node can have the same name.
   const isOutOfReach = isFailed && dc !== agentSettings.datacenter;
@@ -78,8 +77,7 @@ function RemoveNode({ dc, info }: NodeProps) {
       isLoading={isOutOfReach}
     >
       <p>
-        This deregisters the node with all its services and checks, and invalidates its sessions.
-        You can see {countInstances(Services?.length ?? 0)} on it.{" "}
+        This deregisters the node with all its services and checks, and invalidates its sessions.{" "}
         {isFailed
           ? "If its agent is still running, the node rejoins automatically."
           : "You can't undo this."}

@@ -256,6 +256,7 @@ function titleOf({ Node, Checks: all }: NodeInfo, { unsynced }: MemberFaults): s
   if (unsynced.has(Node)) return `${Node} cannot update the catalog`;
   const active = checks.filter((check) => !isMaintenanceCheck(check));
   const failing = active.filter(({ Status }) => Status !== "passing").length;
+  if (failing === 1 && active.length === 1) return `${Node}: its only check is not passing`;
   if (failing > 0) {
     return `${Node}: ${failing} of ${active.length} checks ${failing === 1 ? "is" : "are"} not passing`;
   }

@@ -315,3 +315,34 @@ test("doesn't remove a failed node of another datacenter through this one's goss
   await shows("Only an agent in dc2 can remove");
   expect(await button("Remove").isDisabled()).toBe(true);
 });
+
+test("finds and restores an instance on Consul's servers", { tags: ["consul-1_16"] }, async () => {
+  await using cluster = await startCluster({
+    servers: [{ implementation: "consul-1.16", name: "c1" }],
+    clients: [{ name: "n2", flags: ["-ui"] }],
+  });
+  const address = `http://${cluster.agent("n2").address}:8500`;
+  const api = new Client({ address });
+  await api.catalog.register({
+    Node: "rds",
+    Address: "192.0.2.1",
+    Service: { Service: "db", Address: "192.0.2.10", Port: 5432 },
+    Check: { CheckID: "db", Name: "ping", Status: "warning", ServiceID: "db" },
+  });
+  await opened[Symbol.asyncDispose]();
+  opened = await openPage(browser, address);
+  page = opened.page;
+
+  await page.goto(`${address}/ui/dc1/services/db/diagnose`);
+  await heading("Clients get the only instance of db");
+  await page.keyboard.press("/");
+  await page.keyboard.type("192.0.2.10:5432");
+  await option(/192.0.2.10:5432 on rds/).click();
+  await button("Actions for db").click();
+  await button("Deregister db").click();
+  await page.getByRole("status").getByRole("button", { name: "Undo" }).click();
+  await shows("Undone: Deregistered db on rds");
+  expect(await api.health.service("db")).toMatchObject([
+    { Service: { Address: "192.0.2.10" }, Checks: [{ CheckID: "db", Status: "warning" }] },
+  ]);
+});

@@ -3,10 +3,10 @@
  * off.
  */
 import type { CallOptions, Client, ExplainedInstances } from "@rollcall/client";
-import { agentSettings } from "../agent-settings.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive } from "../api/live-query.ts";
 import { done, refused, type Result } from "../api/result.ts";
+import { findEntryOwner } from "../mesh/entry-owner.ts";
 
 const Kind = "service-defaults";
 const KEY = "fail-open";
@@ -57,8 +57,7 @@ export async function setFailOpen(
   isOn: boolean,
 ): Promise<Result> {
   const { config } = api;
-  // The primary datacenter compares the index, and its replicas have other ones.
-  const dc = viewed === agentSettings.datacenter ? agentSettings.primaryDatacenter : viewed;
+  const dc = await findEntryOwner(api, viewed);
   const stored = await config.get(Kind, Name, { dc });
   const { [KEY]: before, ...others } = stored?.Meta ?? {};
   const state = isOn ? "on" : "off";

@@ -344,7 +344,7 @@ test("stops calling a service healthy when its datacenter stops responding", asy
   );
   // This ends the blocking query that is already open.
   await register(dc1, "payments-1", { build: "2" });
-  await shows(/last known state: .*No path to datacenter/);
+  await shows(/last known state: the datacenter is unknown or unreachable/);
   expect(await page.locator(".page-header .pill").allInnerTexts()).toEqual(["Health unknown"]);
 
   await page.unrouteAll();

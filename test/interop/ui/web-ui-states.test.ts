@@ -335,7 +335,7 @@ describe("web UI", () => {
       await page.goto(`http://${at}:8500/ui/dc1/services/db`);
       await page.getByRole("button", { name: "Actions for db" }).click();
       await page.getByRole("button", { name: "Deregister db" }).click();
-      await page.getByText(/^The servers run Consul/).waitFor();
+      await page.getByText(/^Couldn't deregister db: The servers run Consul/).waitFor();
       await page.getByText("rollcall services deregister -id=db").waitFor();
       expect(faults).toEqual([]);
     },

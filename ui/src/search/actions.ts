@@ -19,7 +19,7 @@ import { inDatacenter, type Page } from "../navigation/routes.ts";
 import { SECTIONS } from "../navigation/sections.ts";
 import { copy } from "../components/messages.tsx";
 import { SERVERS_SERVICE } from "../map/calls.ts";
-import { logOut } from "../login/login.ts";
+import { logOut } from "../login/end-login.ts";
 import { matchesWords, objectOf, searchNames, type Result, type Searchable } from "./search.ts";
 
 const OBJECTS_MAX = 3;

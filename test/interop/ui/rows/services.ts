@@ -24,7 +24,13 @@ const registerExternal = ({ api, name, marker }: RowContext, ID = name, Port = 8
     Node: name,
     Address: "192.0.2.1",
     Service: { ID, Service: name, Port, Tags: [marker] },
-    Check: { CheckID: ID, Name: "ping", Status: "critical", Output: marker, ServiceID: ID },
+    Check: {
+      CheckID: ID,
+      Name: "ping",
+      Status: "critical",
+      Output: `503 ${marker}`,
+      ServiceID: ID,
+    },
   });
 
 const removeExternal = ({ api, name }: RowContext) => api.catalog.deregister({ Node: name });
@@ -190,7 +196,7 @@ export const actions: readonly ActionRow[] = [
   { ...failOpen, dc: "dc2", conflict: (c) => setDefaults(c, { team: "a" }), afterConflict: "done" },
 ];
 
-/** Returns a row that shows a failing external instance, whose check output is the marker. */
+/** Returns a row that shows a failing external instance, whose check output has the marker. */
 const showing = (route: string, pathOf: (c: RowContext) => string): PrivacyRow => ({
   covers: [route],
   open: (c) => registerExternal(c).then(() => c.open(pathOf(c))),

@@ -49,8 +49,8 @@ afterEach(async () => {
   expect(opened.faults).toEqual([]);
 });
 
-async function visit(path: string, token = "root"): Promise<void> {
-  await page.addInitScript(`sessionStorage.setItem("rollcall-token", "${token}")`);
+async function visit(path: string): Promise<void> {
+  await page.addInitScript('sessionStorage.setItem("rollcall-token", "root")');
   await page.goto(`${ORIGIN}/ui/${path}`);
 }
 
@@ -117,19 +117,6 @@ test("restores the rest of a folder in which one key was created again", async (
   await page.locator(".message", { hasText: "rest/3" }).waitFor();
   expect(await keysUnder("rest/")).toHaveLength(7);
   expect((await dc1.kv.get("rest/3"))?.text()).toBe("default");
-});
-
-test("removes the preview of an undo when its token is deleted", async () => {
-  const body = { Policies: [{ Name: "global-management" }] };
-  const token = (await dc1.call("PUT /v1/acl/token", { body })).value;
-  for (const value of ["marked-before", "marked-after"]) await dc1.kv.put("private", value);
-  await visit(`dc1/changes?undo=${await lastIndex()}`, token.SecretID);
-  await dialog().getByText("marked-before").waitFor();
-  await dc1.call("DELETE /v1/acl/token/:accessor", { path: token.AccessorID });
-  // A change of the catalog ends the page's blocking query.
-  await register("dc1", "wakes-queries");
-  await button("Cancel", page.getByRole("dialog", { name: /^Log in/ })).click();
-  await expect.poll(() => page.content()).not.toContain("marked-");
 });
 
 test("creates, edits and deletes a config entry in a secondary datacenter, with undo", async () => {

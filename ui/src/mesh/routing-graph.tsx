@@ -4,7 +4,7 @@ import {
   type CompiledDiscoveryChain,
   type DiscoveryTarget,
 } from "@rollcall/client";
-import { reasonOf } from "../api/errors.ts";
+import { describeError, reasonOf } from "../api/errors.ts";
 import { client } from "../api/connection.ts";
 import { polled, useLive, type ReadOptions } from "../api/live-query.ts";
 import { hrefOf } from "../navigation/location.ts";
@@ -46,7 +46,7 @@ export function RoutingGraph({ service, dc }: { readonly service: string; readon
     <p class="finding">
       {isDisabled
         ? "The service mesh is disabled, so no service has routes."
-        : `Can't load routes: ${error.message}`}
+        : `Can't load routes: ${describeError(error)}`}
     </p>
   );
 }
@@ -88,7 +88,7 @@ async function readHealth(
       ? "Your token can't read all instances"
       : health;
   } catch (error) {
-    return `Health unknown: ${(error as Error).message}`;
+    return `Health unknown: ${describeError(error)}`;
   }
 }
 

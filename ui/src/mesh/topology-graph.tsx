@@ -1,6 +1,6 @@
 /** A service's downstreams and upstreams, with their health and whether they may connect. */
 import { type CheckServiceNode } from "@rollcall/client";
-import { isForbidden, reasonOf } from "../api/errors.ts";
+import { describeError, isForbidden, reasonOf } from "../api/errors.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { catalog, overview } from "../api/catalog.ts";
 import { client } from "../api/connection.ts";
@@ -96,7 +96,7 @@ export function TopologyGraph(subject: Subject) {
       );
     }
     if (!isForbidden(error)) {
-      return <p class="finding">Can't load the topology: {error.message}</p>;
+      return <p class="finding">Can't load the topology: {describeError(error)}</p>;
     }
     const needs = `\`intentions:read\` on \`${service}\``;
     return (
@@ -203,7 +203,7 @@ function emptyText(service: string, kind: string): string {
 }
 
 function metricsFault(error: Error): string {
-  if (!isForbidden(error)) return `Can't load rates and errors. ${error.message}`;
+  if (!isForbidden(error)) return `Can't load rates and errors: ${describeError(error)}`;
   return reasonOf(error) === "permission-denied"
     ? "To see rates and errors, your token needs `node:read` and `service:read` on all names."
     : "To see rates and errors, add the query path to `ui_config.metrics_proxy.path_allowlist`.";

@@ -20,7 +20,7 @@ const CHECKS: Readonly<Record<Setting, Check>> = {
   },
   async secure(page, ui) {
     await page.goto(`${ui}/cluster`);
-    await page.getByText(/^The certificate for s1 expires in/).waitFor();
+    await page.getByText(/^The .* expires in \d+ days$/).waitFor();
     await page.goto(`${ui}/acls/tokens`);
     await page.getByText("your token").waitFor();
   },
@@ -30,13 +30,13 @@ const CHECKS: Readonly<Record<Setting, Check>> = {
     await page.getByText("Rollcall runs on 1 of 1 client.").waitFor();
   },
   async week(page, ui, agent) {
-    const { WEEK_KEY, WEEK_WALL_MS } = await import("./settings/recorded-week.ts");
+    const { WEEK_FOLDER, WEEK_WALL_MS } = await import("./settings/recorded-week.ts");
     const history = await agent.request("/v1/history?limit=1000");
     const { Changes } = history.json() as { Changes: { Time: string }[] };
     const times = Changes.map(({ Time }) => Date.parse(Time));
     expect(times).toEqual(expect.arrayContaining([...WEEK_WALL_MS]));
 
-    await page.goto(`${ui}/changes?filter=${WEEK_KEY}&since=30d`);
+    await page.goto(`${ui}/changes?filter=${WEEK_FOLDER}&since=30d`);
     await page
       .getByText(/^\w+ \d+ 23:59$/)
       .first()

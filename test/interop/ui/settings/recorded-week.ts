@@ -6,7 +6,7 @@ import { createDirectory, eventually, nextAddress } from "../../harness/index.ts
 import { MIDNIGHT_WALL_MS, type UiAgentOptions } from "./setting.ts";
 
 const HOUR_MS = 3_600_000;
-export const WEEK_KEY = "archive/release";
+export const WEEK_FOLDER = "archive/";
 
 /** The times of the changes: every 12 hours, and the last ones on both sides of midnight. */
 export const WEEK_WALL_MS: readonly number[] = [
@@ -16,7 +16,7 @@ export const WEEK_WALL_MS: readonly number[] = [
 ];
 
 /**
- * Changes a key and the health of an instance at each of these times, and finally removes both, so
+ * Adds a key and changes the health of an instance at each of these times, and removes them, so
  * that tests find the state that they expect.
  *
  * @returns the options with which the server starts again
@@ -35,18 +35,18 @@ export async function recordWeek({ name, flags = [], token = "" }: UiAgentOption
   const { kv, catalog } = new Client({ address: `http://${address}:8500`, token });
   await eventually(
     `${name} accepts writes`,
-    () => kv.put(WEEK_KEY, "0"),
+    () => kv.put(`${WEEK_FOLDER}start`, ""),
     () => true,
   );
   const node = { Node: "archive-1", Address: "127.0.0.1" };
   for (const [at, wallMs] of WEEK_WALL_MS.entries()) {
     nowWallMs = wallMs;
-    await kv.put(WEEK_KEY, String(at + 1));
+    await kv.put(`${WEEK_FOLDER}release-${at}`, "1");
     const Status = at % 2 === 0 ? "passing" : "critical";
     const Check = { Name: "ready", ServiceID: "archive", Status };
     await catalog.register({ ...node, Service: { Service: "archive" }, Check });
   }
-  await kv.delete(WEEK_KEY);
+  await kv.deleteTree(WEEK_FOLDER);
   await catalog.deregister(node);
   return { address, dataDirectory };
 }

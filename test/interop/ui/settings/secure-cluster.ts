@@ -1,9 +1,7 @@
 /** A cluster from `rollcall secure init`, with TLS, gossip encryption and ACLs that deny. */
-import { randomUUID } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import {
   createDirectory,
-  eventually,
   nextAddress,
   ROLLCALL,
   run,
@@ -12,41 +10,42 @@ import {
 } from "../../harness/index.ts";
 import { loginTokens, type UiAgentOptions } from "./setting.ts";
 
-async function runSecure(...words: readonly string[]): Promise<void> {
+async function runSecure(words: readonly string[]): Promise<void> {
   const { code, stderr } = await run([ROLLCALL, "secure", ...words]);
   if (code !== 0) throw new Error(`secure ${words[0]}: ${stderr}`);
 }
 
+const edit = (path: string, change: (text: string) => string): void =>
+  writeFileSync(path, change(readFileSync(path, "utf8")));
+
 export async function startSecureCluster(options: UiAgentOptions): Promise<Cluster> {
   const { name, flags = [], token = "root", clients = [] } = options;
-  const [root, address, agentToken] = [createDirectory(), nextAddress(), randomUUID()];
+  const [root, address] = [createDirectory(), nextAddress()];
   const [files, dataDirectory] = [`${root}/secure`, `${root}/data`];
   const configDir = `-config-dir=${files}/server-1`;
-  await runSecure("init", `-output=${files}`, `-data-dir=${dataDirectory}`, configDir, address);
+  await runSecure(["init", `-output=${files}`, `-data-dir=${dataDirectory}`, configDir, address]);
 
-  // Tests know the management token and the server's name, so these two differ from the files.
-  const tokens = `-hcl=acl { tokens { master = "${token}", agent = "${agentToken}" } }`;
-  const server = { name, address, dataDirectory, flags: [configDir, tokens] };
-  const cluster = await startCluster({ servers: [server], flags, token });
-  const NodeIdentities = [{ NodeName: name, Datacenter: "dc1" }];
-  const body = JSON.stringify({ SecretID: agentToken, Description: name, NodeIdentities });
-  await eventually(
-    `${name} has a token`,
-    () => cluster.agent(name).request("/v1/acl/token", { method: "PUT", body }),
-    ({ status }) => status === 200,
+  // Tests know the server's name and the management token.
+  edit(`${files}/server-1/agent.hcl`, (text) =>
+    text
+      .replace(/node_name = .*/, `node_name = "${name}"`)
+      .replace(/\bmaster = .*/, `master = "${token}"`),
   );
+  const server = { name, address, dataDirectory, flags: [configDir] };
+  const cluster = await startCluster({ servers: [server], flags, token });
 
   const connection = [`-directory=${files}`, `-http-addr=${address}:8500`, `-token=${token}`];
-  await runSecure("create-tokens", ...connection);
+  await runSecure(["create-tokens", ...connection]);
   for (const client of clients) {
-    await runSecure("add-client", ...connection, client);
-    const directory = `${files}/nodes/${client}`;
+    await runSecure(["add-client", ...connection, client]);
+    const [directory, own] = [`${root}/${client}`, createDirectory()];
+    for (const source of ["client", `nodes/${client}`]) {
+      cpSync(`${files}/${source}`, directory, { recursive: true });
+    }
     // The files expect a machine of their own, on which the paths are the same as on the server.
-    const own = createDirectory();
-    const text = readFileSync(`${directory}/agent.hcl`, "utf8")
-      .replaceAll(`${files}/server-1`, directory)
-      .replaceAll(dataDirectory, own);
-    writeFileSync(`${directory}/agent.hcl`, text);
+    edit(`${directory}/agent.hcl`, (text) =>
+      text.replaceAll(`${files}/server-1`, directory).replaceAll(dataDirectory, own),
+    );
     cluster.addClient({ name: client, dataDirectory: own, flags: [`-config-dir=${directory}`] });
   }
   if (options.token === undefined) logInAt(`http://${address}:8500`, token);

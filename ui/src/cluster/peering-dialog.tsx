@@ -125,6 +125,7 @@ function PeeringDialog({ step, existing, close, show }: PeeringDialogProps) {
             {...(isGenerating
               ? { placeholder: "host:8503" }
               : ({ type: "password", required: true } as const))}
+            autocomplete="off"
             {...draft.bind("text")}
           />
         </label>

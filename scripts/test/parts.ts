@@ -36,7 +36,7 @@ const UI_SUBJECTS = ["client/", "ui/", ...sources("http status")];
  */
 const followsSetting = (path: string): boolean =>
   path.startsWith(UI) &&
-  /\b(?:startUiAgents|startUiCluster|LargeCluster\.start)\(/.test(
+  /\b(?:startUiAgents?|startUiCluster|LargeCluster\.start)\(/.test(
     readFileSync(new URL(`../../${path}`, import.meta.url), "utf8"),
   );
 

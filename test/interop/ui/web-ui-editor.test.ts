@@ -6,8 +6,9 @@
  */
 import type { Browser, BrowserContextOptions } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startDevAgent, type AgentProcess } from "../harness/index.ts";
+import type { AgentProcess } from "../harness/index.ts";
 import { accessibilityFaults, editorText, openBrowser, openPage, screenshot } from "./browser.ts";
+import { startUiAgent } from "./settings/start-agents.ts";
 
 const YAML = '# The checkout.\npool: 10\nname: "checkout"\nhosts: [db1, db2]';
 
@@ -15,7 +16,7 @@ let browser: Browser;
 let agent: AgentProcess;
 beforeAll(async () => {
   browser = await openBrowser();
-  agent = await startDevAgent();
+  agent = await startUiAgent({ name: "s1" });
 });
 afterAll(async () => {
   await browser?.close();

@@ -7,8 +7,8 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { AgentProcess } from "../harness/index.ts";
-import { startMeshAgent } from "../mesh/mesh-agent.ts";
 import { accessibilityFaults, openBrowser, openPage, screenshot, SIZES } from "./browser.ts";
+import { startUiAgent } from "./settings/start-agents.ts";
 
 const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
 const WEAK_TOKEN = "5d0c1c1e-8f0a-4c59-9d53-0a6f3f1f7a11";
@@ -53,7 +53,7 @@ async function put(path: string, body: object): Promise<void> {
 
 beforeAll(async () => {
   browser = await openBrowser();
-  agent = await startMeshAgent({ name: "s1", token: "root", flags: [`-hcl=${ACLS}`] });
+  agent = await startUiAgent({ name: "s1", token: "root", flags: [`-hcl=${ACLS}`] });
   origin = `http://${agent.address}:8500`;
 
   await put("agent/service/register", { Name: "web", Port: 80 });

@@ -8,7 +8,6 @@
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { AgentProcess } from "../harness/index.ts";
-import { startMeshAgent } from "../mesh/mesh-agent.ts";
 import {
   accessibilityFaults,
   openBrowser,
@@ -17,6 +16,7 @@ import {
   SIZES,
   type CheckedPage,
 } from "./browser.ts";
+import { startUiAgent } from "./settings/start-agents.ts";
 
 const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
 const READ = 'node_prefix "" { policy = "read" } service "checkout" { policy = "read" }';
@@ -89,7 +89,7 @@ describe("history in the web UI", () => {
 
   beforeAll(async () => {
     [agent, browser] = await Promise.all([
-      startMeshAgent({ name: "s1", token: "root", flags: [`-hcl=${ACLS}`] }),
+      startUiAgent({ name: "s1", token: "root", flags: [`-hcl=${ACLS}`] }),
       openBrowser(),
     ]);
     team = await createToken("shop-deploy", `${READ} key_prefix "shop/" { policy = "write" }`);

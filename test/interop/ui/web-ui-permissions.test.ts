@@ -6,9 +6,10 @@
  */
 import type { Browser, Page, Request } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { eventually, startDevAgent } from "../harness/index.ts";
+import { eventually } from "../harness/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
 import { ACL_FLAG, MapCluster } from "./map-cluster.ts";
+import { startUiAgent } from "./settings/start-agents.ts";
 
 const READ = `operator = "read"
   ${["key", "node", "session", "query"].map((kind) => `${kind}_prefix "" { policy = "read" }`).join("\n")}
@@ -30,7 +31,7 @@ const tokens = { reader: "", writer: "" };
 
 beforeAll(async () => {
   browser = await openBrowser();
-  const agent = await startDevAgent({ name: "server-1", token: "root", flags: [ACL_FLAG] });
+  const agent = await startUiAgent({ name: "server-1", token: "root", flags: [ACL_FLAG] });
   cluster = new MapCluster(`http://${agent.address}:8500`);
   await eventually("ACLs work", () => cluster.send("GET acl/token/self"), Boolean);
   tokens.reader = await cluster.createToken("reader", READ);

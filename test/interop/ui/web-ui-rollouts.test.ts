@@ -14,8 +14,8 @@ import {
   RUN_META,
   runCheckId,
 } from "../../../src/status/index.ts";
-import { startDevAgent } from "../harness/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
+import { startUiAgent } from "./settings/start-agents.ts";
 
 const PREFIX = "config/orders/";
 /** Disables polling, so that a page shows only what it reads in response to a change. */
@@ -29,7 +29,7 @@ let origin: string;
 let api: Client;
 
 beforeAll(async () => {
-  origin = `http://${(await startDevAgent({ name: "s1" })).address}:8500`;
+  origin = `http://${(await startUiAgent({ name: "s1" })).address}:8500`;
   api = new Client({ address: origin });
   browser = await openBrowser();
 });

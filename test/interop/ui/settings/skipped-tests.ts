@@ -13,7 +13,38 @@ interface Skipped {
 const SKIPPED: Readonly<Record<Setting, readonly Skipped[]>> = {
   plain: [],
   secure: [{ reason: "it needs a cluster without ACLs", tests: ["web-ui: no access control"] }],
-  consul: [],
+  consul: [
+    {
+      reason: "Consul's servers keep no versions of keys",
+      tests: [
+        "web-ui: shows the history of a key",
+        "web-ui-folders: labels each version",
+        "web-ui-keys: lists values with their times and authors",
+        "web-ui-keys: masks a secret in the table, its versions",
+      ],
+    },
+    {
+      reason: "keys don't expire on Consul's servers",
+      tests: ["web-ui: restores the last lasting value", "web-ui-keys: keeps the expiry time"],
+    },
+    {
+      reason: "Consul's servers record no history",
+      tests: [
+        "web-ui: changes fits",
+        "web-ui-folders: restores a deleted folder from its page",
+        "web-ui-folders: undoes all transactions of a large prune",
+        "web-ui-large: searches the whole selected time",
+        "web-ui-large: shows a recursive delete",
+      ],
+    },
+    {
+      reason: "Consul's servers record no usage",
+      tests: [
+        "web-ui-keys: names who watches a folder",
+        "web-ui-keys: tells a weak token what it cannot see, and does not count",
+      ],
+    },
+  ],
   week: [],
 };
 

@@ -53,3 +53,7 @@ export async function startUiAgents(
   );
   return { agents, agent };
 }
+
+/** Returns the agent that serves the UI. In the plain setting, it is one server with `-dev`. */
+export const startUiAgent = async (options: UiAgentOptions): Promise<AgentProcess> =>
+  (await startUiAgents({ isDev: true, ...options })).agent;

@@ -8,7 +8,6 @@ import { observeVisibility } from "./browser.ts";
 import { loadDatacenters, startCatalog } from "./api/catalog.ts";
 import { observeCutCells } from "./components/column-widths.ts";
 import { observeConnection } from "./api/connection.ts";
-import { keepDrafts } from "./editor/drafts.ts";
 import { observeLocation, page } from "./navigation/location.ts";
 import { observeLoginEnd } from "./login/end-login.ts";
 import { guardDrafts } from "./api/draft.ts";
@@ -57,7 +56,6 @@ void import("./cluster/watch-status.ts").then(
   () => say("Part of the UI failed to download. Reload the page.", { isError: true }),
 );
 observeChanges();
-keepDrafts();
 guardDrafts();
 effect(() => {
   if (page.value.dc !== "") void loadDatacenters();

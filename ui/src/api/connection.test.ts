@@ -18,3 +18,15 @@ test.each([
 
   expect(await connectionState()).toBe(state);
 });
+
+test("the shared client sends no write", async () => {
+  const location = new URL("http://agent/ui/");
+  const fetch = vi.fn<() => Promise<Response>>(async () => Response.json(true));
+  vi.stubGlobal("location", location);
+  vi.stubGlobal("document", { baseURI: location.href, querySelector: () => null });
+  vi.stubGlobal("fetch", fetch);
+  const { client } = await import("./connection.ts");
+
+  await expect(client.value.kv.put("a", "1")).rejects.toThrow("the client of an action");
+  expect(fetch).not.toHaveBeenCalled();
+});

@@ -9,6 +9,7 @@ import { agentSettings } from "../agent-settings.ts";
 import { isTabActive, pause, runtime, wallMs } from "../browser.ts";
 import { page } from "../navigation/location.ts";
 import { isWrite } from "./is-write.ts";
+import type { SendWrite } from "./run-write.ts";
 import { rejectToken, token } from "./token.ts";
 
 const HEARTBEAT_MS = 5000;
@@ -21,10 +22,7 @@ export const datacenter = computed(() => page.value.dc);
  *
  * @param sendWrite sends each request that can change something
  */
-export const createClient = (
-  dc: string,
-  sendWrite: (send: () => Promise<Response>) => Promise<Response>,
-): Client =>
+export const createClient = (dc: string, sendWrite: SendWrite): Client =>
   new Client({
     address: location.origin + agentSettings.apiPath,
     datacenter: dc,
@@ -40,8 +38,16 @@ export const createClient = (
     },
   });
 
-/** Changes with the datacenter and the token, so that all queries start again. */
-export const client = computed(() => createClient(datacenter.value, (send) => send()));
+/**
+ * The client for reads. It changes with the datacenter and the token, so that all queries start
+ * again.
+ */
+export const client = computed(() => createClient(datacenter.value, refuseWrite));
+
+function refuseWrite(): never {
+  // The client would report an error of any other class as a lost connection.
+  throw new RangeError("a write needs the client of an action");
+}
 
 export type ConnectionState = "connected" | "no-leader" | "no-agent";
 export const connection = signal<ConnectionState>("connected");

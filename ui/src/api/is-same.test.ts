@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import { isSame } from "./is-same.ts";
 
-const draft = () => ({ flags: 1n, bytes: Uint8Array.of(1), ids: new Set(["a"]), rows: [{ a: "" }] });
+const draft = () => ({
+  flags: 1n,
+  bytes: Uint8Array.of(1),
+  ids: new Set(["a"]),
+  rows: [{ a: "" }],
+});
 
 test("finds equal drafts the same", () => {
   expect(isSame(draft(), draft())).toBe(true);

@@ -15,12 +15,18 @@ function saveWith(replies: readonly Reply[]) {
   const send = async (): Promise<Response> => {
     const reply = left.shift()!;
     if (reply === "cut off") throw new TypeError("Failed to fetch");
-    return new Response(reply[1], { status: reply[0], headers: { "Content-Type": "application/json" } });
+    return new Response(reply[1], {
+      status: reply[0],
+      headers: { "Content-Type": "application/json" },
+    });
   };
   const connect = (sendWrite: SendWrite) =>
     new Client({
       attempts: 1,
-      runtime: { ...runtime, fetch: (_, { method }) => (method === "GET" ? send() : sendWrite(send)) },
+      runtime: {
+        ...runtime,
+        fetch: (_, { method }) => (method === "GET" ? send() : sendWrite(send)),
+      },
     });
   return runWrite("save a", connect, async ({ kv }) => {
     await kv.get("a");
@@ -34,8 +40,18 @@ test.each<readonly [string, readonly Reply[], string, string]>([
   ["all writes succeed", [READ, OK, OK], "done", "Saved"],
   ["a read gets no reply", ["cut off"], "refused", "Couldn't save a: the agent did not respond"],
   ["a check-and-set fails", [READ, [200, "false"]], "refused", "Couldn't save a: a exists"],
-  ["there is no leader", [READ, [500, `${FORWARDED}No cluster leader`]], "refused", "Couldn't save a: the cluster has no leader"],
-  ["a server rejects the input", [READ, [500, `${FORWARDED}Bad name`]], "refused", "Couldn't save a: Bad name"],
+  [
+    "there is no leader",
+    [READ, [500, `${FORWARDED}No cluster leader`]],
+    "refused",
+    "Couldn't save a: the cluster has no leader",
+  ],
+  [
+    "a server rejects the input",
+    [READ, [500, `${FORWARDED}Bad name`]],
+    "refused",
+    "Couldn't save a: Bad name",
+  ],
   [
     "the second write is denied",
     [READ, OK, [403, `Permission denied: anonymous token lacks permission 'key:write' on "b"`]],
@@ -44,7 +60,12 @@ test.each<readonly [string, readonly Reply[], string, string]>([
   ],
   ["a write gets no reply", [READ, OK, "cut off"], "unknown", "The result is unknown"],
   ["a proxy loses the reply", [READ, [504, "Gateway Timeout"]], "unknown", "The result is unknown"],
-  ["the leader changes", [READ, [500, "leadership lost while committing log"]], "unknown", "The result is unknown"],
+  [
+    "the leader changes",
+    [READ, [500, "leadership lost while committing log"]],
+    "unknown",
+    "The result is unknown",
+  ],
 ])("reports the result if %s", async (_, replies, outcome, text) => {
   expect(await saveWith(replies)).toMatchObject({ outcome, text: expect.stringContaining(text) });
 });

@@ -4,7 +4,6 @@
  */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { useWriteObstacle, type WriteNeed } from "../api/permission.ts";
 import type { Action } from "../api/action.ts";
 import { ActionButton, ActionProblem } from "./action-button.tsx";
 import { Dialog } from "./dialog.tsx";
@@ -24,10 +23,7 @@ export interface ConfirmButtonProps {
   readonly children?: ComponentChildren;
 }
 
-export const ConfirmButton = (props: ConfirmButtonProps | FormerProps) =>
-  "run" in props ? <FormerConfirmButton {...props} /> : <NewConfirmButton {...props} />;
-
-function NewConfirmButton(props: ConfirmButtonProps) {
+export function ConfirmButton(props: ConfirmButtonProps) {
   const { action, verb, object, asksName, isPlain, isLoading, onToggle, children } = props;
   const [isOpen, setOpen] = useState(false);
   const [typed, setTyped] = useState("");
@@ -78,91 +74,6 @@ function NewConfirmButton(props: ConfirmButtonProps) {
               </button>
             </p>
           </form>
-        </Dialog>
-      )}
-    </>
-  );
-}
-
-interface FormerProps {
-  /** A verb, such as "Delete". */
-  readonly action: string;
-  readonly object: string;
-  /** The permission for the change, unless the page hides the button from other tokens. */
-  readonly need?: WriteNeed;
-  /** Whether the user must type the name of the object. */
-  readonly asksName?: boolean;
-  readonly isPlain?: boolean;
-  /** Whether the consequences are still loading. The user cannot confirm meanwhile. */
-  readonly isLoading?: boolean;
-  readonly onToggle?: (isOpen: boolean) => void;
-  /** Makes the change. If it fails, its error is shown, and the dialog stays open. */
-  readonly run: () => Promise<void>;
-  /** The description of the change's consequences. */
-  readonly children?: ComponentChildren;
-}
-
-function FormerConfirmButton(props: FormerProps) {
-  const { action, object, asksName, isPlain, isLoading, onToggle, run, children } = props;
-  const obstacle = useWriteObstacle(props.need ? [props.need] : []);
-  const [isOpen, setOpen] = useState(false);
-  const [typed, setTyped] = useState("");
-  const [error, setError] = useState("");
-
-  const toggle = (opens: boolean): void => {
-    setOpen(opens);
-    onToggle?.(opens);
-  };
-  const close = (): void => {
-    toggle(false);
-    setTyped("");
-    setError("");
-  };
-  const confirm = async (): Promise<void> => {
-    try {
-      await run();
-      close();
-    } catch (failure) {
-      setError(`${action} ${object}: ${(failure as Error).message}`);
-    }
-  };
-
-  return (
-    <>
-      <button
-        type="button"
-        class={isPlain === true ? "plain" : ""}
-        disabled={obstacle !== ""}
-        title={obstacle}
-        onClick={() => toggle(true)}
-      >
-        {action}…
-      </button>
-      {isOpen && (
-        <Dialog title={`${action} ${object}`} onClose={close}>
-          <h2>
-            {action} {object}?
-          </h2>
-          {children}
-          {asksName === true && <NameField name={object} typed={typed} setTyped={setTyped} />}
-          {error !== "" && (
-            <p class="field-error" role="alert">
-              {error}
-            </p>
-          )}
-          <p class="actions">
-            <button
-              type="button"
-              class="danger"
-              disabled={isLoading === true || (asksName === true && typed !== object)}
-              onClick={() => void confirm()}
-            >
-              {action}
-            </button>
-            <button type="button" autofocus={asksName !== true} onClick={close}>
-              Cancel
-            </button>
-          </p>
         </Dialog>
       )}
     </>

@@ -5,7 +5,6 @@ import { useEffect } from "preact/hooks";
 import { isRunning, undoMessage, undoSourceOf } from "../api/action.ts";
 import { datacenter } from "../api/connection.ts";
 import { addMessage, dismiss, keyOf, messages, type Message } from "../api/messages.ts";
-import { done } from "../api/result.ts";
 import { after, copyText } from "../browser.ts";
 import { StatusIcon } from "./status-icon.tsx";
 import { Icon } from "./icon.tsx";
@@ -22,11 +21,6 @@ const ICONS = {
 /** Shows a message that is not about a write. */
 export function say(text: string, { isError = false }: { readonly isError?: boolean } = {}): void {
   addMessage({ outcome: isError ? "refused" : "done", text });
-}
-
-export function sayChanged(text: string, undo?: () => Promise<unknown>): void {
-  const source = { name: "", dc: datacenter.peek(), target: "" };
-  addMessage(done(text, undo && (() => undo().then(() => done("")))), source);
 }
 
 export async function copy(text: string, what: string): Promise<void> {

@@ -18,8 +18,6 @@ import { replace, urlOf } from "../navigation/location.ts";
 import { currentCredential, type Credential } from "../api/token.ts";
 import { switchToken } from "./end-login.ts";
 
-export { logOut } from "./end-login.ts";
-
 const PENDING_KEY = "rollcall-login";
 /** The path is that of Consul Enterprise's UI, so its auth methods need no change. */
 const REDIRECT_URI = urlOf("oidc/callback");

@@ -167,7 +167,7 @@ export function ImportDialog({ folder, close }: Readonly<{ folder: string; close
       )}
       {error !== undefined && (
         <p role="alert" class="field-error">
-          {describeError(error)}
+          {describeError(error)}.
         </p>
       )}
       <Findings texts={[...notes, write.obstacle]} />

@@ -318,7 +318,7 @@ test("keeps the expiry time of a key that is moved, and moved back by Undo", asy
   await page.getByText("Moved 1 key from source/").last().waitFor();
   expect([typeof expiry, await expiryOf("target/grant")]).toEqual(["number", expiry]);
   await page.getByRole("status").getByRole("button", { name: "Undo", exact: true }).click();
-  await page.getByText("Undone: Moved 1 key").waitFor();
+  await page.getByText(/^Undone: Moved 1 key/).waitFor();
   expect(await expiryOf("source/grant")).toBe(expiry);
   expect(await cluster.send("GET kv/?keys&separator=/")).not.toContain("target/");
 });

@@ -165,7 +165,7 @@ describe("web UI", () => {
     await message.waitFor();
     expect(await cluster.read("kv/color?raw")).toBe("green");
     await page.locator(".message").getByRole("button", { name: "Undo", exact: true }).click();
-    await page.getByText("Undone: Saved color").waitFor();
+    await page.getByText("Undone: Saved color", { exact: true }).waitFor();
     expect(await cluster.read("kv/color?raw")).toBe("blue");
     expect(faults).toEqual([]);
   });

@@ -101,6 +101,7 @@ export class Transport {
   readonly timeoutMs: number;
   readonly attempts: number;
   readonly token: TokenSource;
+  readonly datacenter: string | undefined;
   readonly #options: TransportOptions;
 
   constructor(options: TransportOptions) {
@@ -108,6 +109,7 @@ export class Transport {
     this.serviceFetch = options.serviceFetch;
     this.timeoutMs = options.timeoutMs;
     this.attempts = options.attempts;
+    this.datacenter = options.datacenter;
     this.token = options.token;
     this.#options = options;
   }

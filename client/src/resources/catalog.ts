@@ -80,7 +80,8 @@ export class Catalog {
    * for its service.
    */
   async register(registration: RegisterRequest, options: CallOptions = {}): Promise<void> {
-    await this.#transport.call("PUT /v1/catalog/register", { ...options, body: registration });
+    const body = this.#withDatacenter(registration);
+    await this.#transport.call("PUT /v1/catalog/register", { ...options, body });
   }
 
   /**
@@ -88,7 +89,14 @@ export class Catalog {
    * on the node registers them again. Needs `node:write`, or `service:write` for a service.
    */
   async deregister(registration: DeregisterRequest, options: CallOptions = {}): Promise<void> {
-    await this.#transport.call("PUT /v1/catalog/deregister", { ...options, body: registration });
+    const body = this.#withDatacenter(registration);
+    await this.#transport.call("PUT /v1/catalog/deregister", { ...options, body });
+  }
+
+  /** The catalog's writes ignore `?dc`, and would change the agent's own datacenter. */
+  #withDatacenter<T extends { readonly Datacenter?: string }>(body: T): T {
+    const Datacenter = body.Datacenter || this.#transport.datacenter;
+    return Datacenter ? { ...body, Datacenter } : body;
   }
 }
 

@@ -256,6 +256,29 @@ test("removes a dead external node", async () => {
   expect(await dc1.catalog.node("old-db")).toBeUndefined();
 });
 
+test("removes an external instance and node only in the open datacenter", async () => {
+  for (const api of [dc1, dc2]) {
+    await api.catalog.register({
+      Node: "twin",
+      Address: "192.0.2.8",
+      Service: { Service: "ldap" },
+    });
+  }
+  const countIn = async (api: Client) => (await api.catalog.node("twin"))?.Services?.length;
+  await visit("dc2/services/ldap");
+  await button("Actions for ldap").click();
+  await button("Deregister ldap").click();
+  await shows("Deregistered ldap on twin");
+  expect([await countIn(dc1), (await countIn(dc2)) ?? 0]).toEqual([1, 0]);
+
+  await visit("dc2/nodes/twin");
+  await button("Remove…").click();
+  await page.getByLabel("To confirm").fill("twin");
+  await button("Remove").click();
+  await shows("Removed node twin");
+  expect([await countIn(dc1), await dc2.catalog.node("twin")]).toEqual([1, undefined]);
+});
+
 test("fails back only the instances that the failover has drained", async () => {
   for (const id of ["pay-1", "pay-2", "pay-3"]) await register(dc1, id);
   await register(dc2, "pay-4");

@@ -37,7 +37,8 @@ export function open(href: string): void {
 
 /** Opens a page in place of the current one, whose address leaves the history of the tab. */
 export function replace(href: string): void {
-  history.replaceState(undefined, "", href);
+  // A dialog that closes during `reloadWith` changes the address, and must not erase the note.
+  history.replaceState(history.state, "", href);
   current.value = new URL(location.href);
 }
 

@@ -54,6 +54,8 @@ test("marks rules without effect as you type, and lists the affected tokens befo
   const Rules = denying.replaceAll('"deny"', '"write"');
   await page.getByRole("textbox", { name: "Rules" }).fill(Rules);
   await page.locator(".cm-lintRange-error").first().waitFor({ state: "detached" });
+  // The edit removes the old marks at once, but the new ones follow a pause in typing.
+  await page.locator(".cm-lintRange-warning", { hasText: "key_prefx" }).waitFor();
   await page.getByText(/^Line 1: key_prefx .* no effect\. Did you mean key_prefix\?$/).waitFor();
   expect(await page.locator(".cm-lintRange-warning").allInnerTexts()).toEqual([
     '"write"',

@@ -1,18 +1,14 @@
 /** Measures rates with wrk and dnsperf, for clusters that run side by side. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { Agent, Cluster } from "./cluster.ts";
-import { runCommand, type Command } from "./processes.ts";
+import { runCommand } from "./processes.ts";
 import type { HttpRequest } from "./requests.ts";
 import type { Context, ProductName, Row } from "./workload.ts";
+import { startWrk } from "./wrk.ts";
 
-const SCRIPT = fileURLToPath(new URL("requests.lua", import.meta.url));
 export const WARM_UP_SECONDS = 2;
 export const SAMPLE_SECONDS = 1;
-
-/** The line that requests.lua prints at the end of a run of wrk. */
-type WrkReport = Record<"count" | "errors" | "seconds" | "bytes" | "p50Ms" | "p99Ms", number>;
 
 /** One sample of a case. Its other fields are saved as details. */
 interface Measurement {
@@ -26,36 +22,20 @@ export interface Case extends Row {
   readonly measure: (cluster: Cluster, seconds: number) => Promise<Measurement>;
 }
 
+/** Returns the fields of a load that make it go to this agent. */
+export const httpLoadOf = ({ url, cluster, name }: Agent) => ({
+  url,
+  file: join(cluster.directory, `${name}.requests`),
+  cpuSeconds: () => cluster.cpuSeconds(),
+});
+
 /** Repeats the requests, each connection one at a time. Rejects if any of them fails. */
-export async function loadHttp(
-  { url, cluster, name }: Agent,
+export const loadHttp = (
+  agent: Agent,
   requests: readonly HttpRequest[],
   connections: number,
   seconds: number,
-) {
-  const file = join(cluster.directory, `${name}.requests`);
-  const lines = requests.map(
-    ({ method = "GET", path, body = "" }) => `${method}\t${path}\t${body.toString()}\n`,
-  );
-  writeFileSync(file, lines.join(""));
-  const command: Command = [
-    "wrk",
-    "-t1",
-    `-c${connections}`,
-    `-d${seconds}s`,
-    "--timeout=20s",
-    "-s",
-    SCRIPT,
-    url,
-  ];
-  const cpuBefore = cluster.cpuSeconds();
-  const output = await runCommand(command, { REQUESTS: file });
-  const result: WrkReport = JSON.parse(output.trim().split("\n").at(-1) ?? "");
-  const { count, errors, p50Ms, p99Ms } = result;
-  if (errors > 0 || count === 0) throw new Error(`${errors} of ${count} requests failed`);
-  const cpuUs = ((cluster.cpuSeconds() - cpuBefore) * 1e6) / count;
-  return { value: count / result.seconds, count, cpuUs, p50Ms, p99Ms, bytes: result.bytes / count };
-}
+) => startWrk({ ...httpLoadOf(agent), requests, connections }, seconds).result;
 
 /**
  * Repeats a question over UDP with EDNS, 64 at a time. Rejects if a response is an error, or over 1

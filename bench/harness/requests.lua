@@ -1,7 +1,9 @@
 -- A script for wrk, which repeats the requests in the file $REQUESTS. Each line has METHOD, PATH and BODY, separated by tabs.
+-- $TOKEN is optional.
 local requests, last = {}, 0
 
 function init()
+  wrk.headers["X-Consul-Token"] = os.getenv("TOKEN")
   for line in io.lines(os.getenv("REQUESTS")) do
     local method, path, body = line:match("^([^\t]*)\t([^\t]*)\t(.*)$")
     table.insert(requests, wrk.format(method, path, nil, body ~= "" and body or nil))

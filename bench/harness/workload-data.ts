@@ -57,6 +57,10 @@ export const kvApiOf = ({ name }: Product) => (name === "etcd" ? ETCD_KV : CONSU
 export const KEYS = range(1000).map((i) => `bench/${i}`);
 export const VALUE = "x".repeat(256);
 
+let lastVersion = 0;
+/** Returns two values. A key that alternates between them changes with every write. */
+export const newValues = () => range(2).map(() => String(++lastVersion).padEnd(VALUE.length, "x"));
+
 export const addressOf = (number: number) =>
   `10.${number >> 16}.${(number >> 8) & 255}.${number & 255}`;
 

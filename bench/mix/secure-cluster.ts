@@ -204,6 +204,7 @@ export class SecureCluster extends Starter<SecureAgent> {
       acl: { enabled: true, default_policy: "deny", tokens },
       tls: {
         defaults: mutualTlsOf(this.pathOf(""), role),
+        https: { verify_incoming: false },
         internal_rpc: { verify_server_hostname: true },
       },
       ...this.#options.config,

@@ -3,12 +3,9 @@ import assert from "node:assert/strict";
 import { forEachRound, type Cluster } from "../harness/cluster.ts";
 import { loadHttp, measureInTurns, type Case } from "../harness/load.ts";
 import { send, sendAll, type HttpRequest } from "../harness/requests.ts";
-import { KEYS, range, VALUE, type KvApi } from "../harness/workload-data.ts";
+import { KEYS, newValues, range, VALUE, type KvApi } from "../harness/workload-data.ts";
 import type { Comparison } from "../harness/workload.ts";
 
-let lastVersion = 0;
-/** Each key alternates between two new values, so that every write is a change. */
-const newValues = () => range(2).map(() => String(++lastVersion).padEnd(VALUE.length, "x"));
 const writes = (kv: KvApi) => newValues().flatMap((value) => KEYS.map((key) => kv.put(key, value)));
 const transaction = (kv: KvApi, group: number, value: string) =>
   kv.putAll(range(64).map((i) => [`txn/${group}/${i}`, value]));

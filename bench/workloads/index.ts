@@ -15,6 +15,7 @@ import { sizingWorkload } from "./sizing.ts";
 import { smallWorkload } from "./small.ts";
 import { startWorkload } from "./start.ts";
 import { wanWorkload } from "./wan.ts";
+import { writesWorkload } from "./writes.ts";
 
 export const COMPARISONS: readonly Comparison[] = [
   mixWorkload,
@@ -25,6 +26,7 @@ export const COMPARISONS: readonly Comparison[] = [
   wanWorkload,
   serverWorkload,
   overloadWorkload,
+  writesWorkload,
   clusterWorkload,
   failoverWorkload,
   leaderRestartWorkload,

@@ -105,17 +105,12 @@ const COMPILERS = `
       adaptHeapToLoad(quota);
     }
     numbers.forEach(hot);
-    console.log(%ActiveTierIsTurbofan(hot) ? "turbofan" : "maglev");
+    console.log(%ActiveTierIsTurbofan(hot) ? "turbofan" : %ActiveTierIsMaglev(hot) ? "maglev" : "none");
   }
 `;
 
-test.for([
-  ["client", "maglev maglev turbofan"],
-  ["limited client", "maglev maglev maglev"],
-  ["server", "turbofan turbofan turbofan"],
-] as const)("a %s that is idle, briefly busy and then loaded uses %s", async ([role, expected]) => {
+async function listCompilers(role: string, phases: readonly string[]) {
   const flags = ["--allow-natives-syntax", "--no-concurrent-recompilation"];
-  const phases = ["0,0", "900,900,0,900,0", "900,900,900"];
   const { stdout, stderr } = await run([
     AGENT_NODE,
     ...flags,
@@ -126,5 +121,24 @@ test.for([
     ...phases,
   ]);
   expect(stderr).toBe("");
-  expect(stdout.trim().replaceAll("\n", " ")).toBe(expected);
+  return stdout.trim().replaceAll("\n", " ");
+}
+
+test.for([
+  ["client", "maglev maglev turbofan"],
+  ["limited client", "maglev maglev maglev"],
+  ["server", "turbofan turbofan turbofan"],
+] as const)("a %s that is idle, briefly busy and then loaded uses %s", async ([role, expected]) => {
+  expect(await listCompilers(role, ["0,0", "900,900,0,900,0", "900,900,900"])).toBe(expected);
+});
+
+const idleFor = (seconds: number) => Array<number>(seconds).fill(0).join();
+
+test.for([
+  ["client", "its next turn", idleFor(210), "none maglev"],
+  ["client", "a load", "900,900,900", "none turbofan"],
+  ["server", "its next turn", idleFor(210), "none turbofan"],
+  ["server", "a load", "900", "none turbofan"],
+] as const)("a calm %s optimizes nothing until %s", async ([role, , phase, expected]) => {
+  expect(await listCompilers(role, [idleFor(1000), phase])).toBe(expected);
 });

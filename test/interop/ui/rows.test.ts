@@ -1,11 +1,12 @@
 /** Makes sure that the browser tests have a row for each action, dialog and route of the UI. */
 import { globSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { readRows } from "./read-rows.ts";
 
 const ROOT = new URL("../../../ui/src/", import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, ROOT), "utf8");
-const sources = globSync("**/*.{ts,tsx}", { cwd: ROOT })
+const sources = globSync("**/*.{ts,tsx}", { cwd: fileURLToPath(ROOT) })
   .map((path) => path.replaceAll("\\", "/"))
   .filter((path) => !path.endsWith(".test.ts"))
   .map((path) => ({ path, text: read(path) }));

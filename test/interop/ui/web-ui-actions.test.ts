@@ -33,9 +33,10 @@ function recordWrites(page: Page): readonly string[] {
 
 /** Delays the page's new requests until `act` has ended. */
 async function whileDelayed(page: Page, act: () => Promise<void>): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  await page.route(API, (route) => promise.then(() => route.continue()));
-  await act().finally(resolve);
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await page.route(API, (route) => released.then(() => route.continue()));
+  await act().finally(release);
 }
 
 const messageOf = (page: Page, action: string) => page.locator(`[data-action="${action}"]`);

@@ -36,8 +36,13 @@ async function openRuleMenu(c: RowContext, Description = ""): Promise<void> {
 }
 
 async function changeRule(c: RowContext): Promise<void> {
-  for (const rule of await readRules(c)) {
-    await c.api.acl.bindingRule.update(rule.ID, { ...rule, BindName: "theirs" });
+  for (const { ID, AuthMethod, BindType, Description } of await readRules(c)) {
+    await c.api.acl.bindingRule.update(ID, {
+      AuthMethod,
+      BindType,
+      Description,
+      BindName: "theirs",
+    });
   }
 }
 

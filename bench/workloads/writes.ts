@@ -71,7 +71,7 @@ async function warmUp(target: Target, ofRow: WriteRow) {
   const isCompiled = ["consul", "etcd"].includes(target.product.name);
   const wanted = isCompiled ? 1 : WARM_UP_COUNT / (ofRow.requestsOf === keyWrites ? 1 : 5);
   const load = loadOf(target, { ...ofRow, connections: 64 });
-  for (let count = 0; count < wanted; ) count += (await startWrk(load, 2).result).count;
+  for (let count = 0; count < wanted;) count += (await startWrk(load, 2).result).count;
 }
 
 /**

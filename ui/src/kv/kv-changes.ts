@@ -40,7 +40,7 @@ export async function deleteKey(api: Client, before: KvEntry): Promise<Result> {
     return done(`Deleted ${Key}`, revert([{ before, after: undefined }]));
   }
 
-  const [{ OpIndex = 0, What = "" } = {}] = outcome.errors;
+  const { OpIndex, What } = outcome.errors[0] ?? { OpIndex: 0, What: "" };
   const isChanged = OpIndex === 0 && !What.includes("Permission denied");
   return refused(isChanged ? "someone else changed or deleted this key" : What);
 }

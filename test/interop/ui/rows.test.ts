@@ -1,4 +1,8 @@
-/** Makes sure that the browser tests have a row for each action, dialog and route of the UI. */
+/**
+ * Makes sure that the browser tests have a row for each action, dialog and route of the UI.
+ *
+ * @module-tag ci
+ */
 import { globSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";

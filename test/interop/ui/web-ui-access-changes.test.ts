@@ -120,6 +120,19 @@ test.for(["dc1", "dc2"])("after a conflict in %s, keeps both edits of a policy",
   expect(faults).toEqual([]);
 });
 
+test("keeps a token's policy after another policy has taken its name", async () => {
+  const { ID } = await send("PUT acl/policy", { Name: "reused" });
+  const { AccessorID } = await send("PUT acl/token", { Policies: [{ ID }] });
+  await using opened = await visit(`dc1/acls/tokens/${AccessorID}`);
+  const { page } = opened;
+  await page.getByLabel("Description").fill("described");
+  await send(`PUT acl/policy/${ID}`, { Name: "renamed" });
+  await send("PUT acl/policy", { Name: "reused", Rules: 'acl = "write"' });
+  await confirm(page, "Save");
+  await page.getByText("Saved token described", { exact: true }).waitFor();
+  expect(await send(`GET acl/token/${AccessorID}`)).toMatchObject({ Policies: [{ ID }] });
+});
+
 test("leaves the line ends of a policy's rules alone", async () => {
   const Rules = `${RULES}\r\nacl = "read"\r\n`;
   const { ID } = await send("PUT acl/policy", { Name: "windows", Rules });

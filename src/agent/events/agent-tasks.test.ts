@@ -13,7 +13,7 @@ const OF_WEB = "22222222-2222-4333-8444-555555555555";
 const ACLS = `acl { enabled = true default_policy = "deny" tokens { master = "${ROOT}" agent = "${ROOT}" } }`;
 
 /** Three servers. The second one, which does not lead, has the services web and db. */
-async function setUp() {
+async function setUp(receiver: "another" | "the same" = "another") {
   const cluster = await startWorld("s1 s2 s3", { hcl: ACLS });
   const leader = await cluster.leader();
   const [owner, other] = cluster.servers.filter((agent) => agent !== leader) as [
@@ -31,9 +31,14 @@ async function setUp() {
   return {
     cluster,
     owner,
-    /** Sends the change to an agent that neither leads nor has the service. */
+    /** Sends the change to the owner, or to an agent that neither leads nor has the service. */
     change: (body: object, token = OF_WEB, node = owner.name) =>
-      send(other, `internal/ui/agent/${node}`, { Reason: "", ...body }, token),
+      send(
+        receiver === "another" ? other : owner,
+        `internal/ui/agent/${node}`,
+        { Reason: "", ...body },
+        token,
+      ),
     /** Returns the services of the owner in the catalog, with the notes of their maintenance. */
     async catalog(): Promise<string> {
       const { body } = await send(other, `internal/ui/node/${owner.name}?consistent`);
@@ -49,11 +54,11 @@ async function setUp() {
   };
 }
 
-test(
-  "changes services and the maintenance mode of another agent, if the token may",
+test.for(["another", "the same"] as const)(
+  "changes services and the maintenance mode of %s agent, if the token may",
   { tags: "ci" },
-  async () => {
-    const { cluster, owner, change, catalog } = await setUp();
+  async (receiver) => {
+    const { cluster, owner, change, catalog } = await setUp(receiver);
     await using _cluster = cluster;
     const start = { Action: "start-maintenance", Reason: "disk" };
     const done = { status: 200 };
@@ -63,6 +68,9 @@ test(
     expect(await change({ ...start, ServiceID: "db" })).toMatchObject(denied);
     expect(await change({ ...start, ServiceID: "" })).toMatchObject(denied);
     expect(await change({ Action: "deregister", ServiceID: "db" })).toMatchObject(denied);
+    for (const invalid of [{ Action: "restart", ServiceID: "web" }, { Action: "deregister" }]) {
+      expect(await change(invalid, ROOT)).toMatchObject({ status: 500 });
+    }
     expect(await catalog()).toBe("_service_maintenance:web=disk db web");
 
     expect(await change({ Action: "end-maintenance", ServiceID: "web" })).toMatchObject(done);
@@ -72,6 +80,7 @@ test(
     // The agent would register the service again if only the catalog had changed.
     await cluster.clock.run(5 * 60_000);
     expect(await catalog()).toBe("_node_maintenance=disk db");
+    if (receiver === "the same") return;
 
     await cluster.clock.until(owner.stop());
     const failed = await change({ Action: "deregister", ServiceID: "db" }, ROOT);

@@ -1,8 +1,11 @@
 /** `/v1/internal`: the endpoints of the web interface, and the one for virtual IPs. */
+import { requireAccess } from "../../acl/index.ts";
+import { refused } from "../../errors/index.ts";
 import {
   AgentChange,
   CatalogOverview,
   CatalogSummary,
+  isAgentAction,
   list,
   ManualVirtualIps,
   ManualVirtualIpsResult,
@@ -10,11 +13,13 @@ import {
 } from "../../model/index.ts";
 import type { NodeDump } from "../../rpc/index.ts";
 import { serviceObject } from "../audit.ts";
+import { callerOf } from "../permission.ts";
 import {
   catalogOptions,
   PEER_PARAMETERS,
   DC_PARAMETERS,
   FILTER_PARAMETERS,
+  givenTokenOf,
   queryOptions,
   READ_PARAMETERS,
   requireParameter,
@@ -33,6 +38,7 @@ import {
   type HttpResponse,
 } from "../response.ts";
 import { defineRoute, EMPTY_SUCCESS, type Audit } from "../route.ts";
+import { authorizeServiceChange } from "./agent-access.ts";
 import { metricsProxyRoute } from "./metrics-proxy.ts";
 import { exportedSummaryRoute, serviceSummaryRoute } from "./service-summary.ts";
 
@@ -69,8 +75,30 @@ async function changeAgent(request: HttpRequest): Promise<HttpResponse> {
   const Node = requireParameter(request, "Missing node name");
   const change = await readAgentChange(request);
   const caller = { Datacenter: request.query.get("dc"), Token: tokenOf(request) };
-  await request.context.delegate.call("AgentTask.Request", { ...change, ...caller, Node });
+  const { nodeName, datacenter } = request.config;
+  const isOwn = Node === nodeName && ["", datacenter].includes(caller.Datacenter);
+  if (isOwn) await changeOwnAgent(request, change);
+  else await request.context.delegate.call("AgentTask.Request", { ...change, ...caller, Node });
   return EMPTY_RESPONSE;
+}
+
+/** Makes a change as the `/v1/agent` endpoints do, without the servers, which may be Consul's. */
+async function changeOwnAgent(request: HttpRequest, change: AgentChange): Promise<void> {
+  const { Action, ServiceID, Reason: reason } = change;
+  if (!isAgentAction(Action)) throw refused(`Unknown action "${Action}"`);
+  if (Action === "deregister" && ServiceID === "") throw refused("ServiceID missing");
+
+  const { agent } = request.context;
+  const callerToken = tokenOf(request);
+  const enable = Action === "start-maintenance";
+  const options = { enable, reason, token: givenTokenOf(request), callerToken };
+  if (ServiceID === "") {
+    requireAccess(await callerOf(request), "node", request.config.nodeName, "write");
+    return await agent.setNodeMaintenance(options);
+  }
+  await authorizeServiceChange(request, ServiceID);
+  if (Action === "deregister") await agent.deregisterService(ServiceID, callerToken);
+  else await agent.setServiceMaintenance(ServiceID, options);
 }
 
 const TAG = "Web interface";
@@ -119,7 +147,7 @@ export const uiRoutes = [
     PUT: {
       summary: "Start or end maintenance, or deregister a service, on any node's agent",
       description:
-        "Returns once that agent has applied the change. Requires `service:write`, or `node:write` if no service is specified. Not supported by Consul agents or servers.",
+        "Returns once that agent has applied the change. Requires `service:write`, or `node:write` if no service is specified. Not supported by Consul agents. With Consul servers, an agent can only change its own node.",
       permission: "by-server",
       query: DC_PARAMETERS,
       requestBody: { description: "The change", schema: AgentChange },

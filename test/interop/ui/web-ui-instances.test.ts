@@ -92,6 +92,30 @@ test("undoes the end of maintenance in its own datacenter after a switch", async
   expect([await drained(dc1, "web"), await drained(dc2, "web")]).toEqual([{ web: "new disk" }, {}]);
 });
 
+test("drains the page's own node if a load balancer picks another agent", async () => {
+  const other = `http://${n1.address}:8500`;
+  onTestFinished(async () => {
+    for (const address of [origin, other]) await new Client({ address }).agent.endMaintenance();
+  });
+  await visit("dc1/nodes/dev1?action=maintenance");
+  await page.getByLabel("Reason").fill("kernel");
+  await page.route("**/v1/**", async (route) => {
+    const request = route.request();
+    if (request.method() !== "PUT") return await route.continue();
+    const { status, text } = await fetch(request.url().replace(origin, other), {
+      method: "PUT",
+      body: request.postData(),
+    }).then(async (response) => ({ status: response.status, text: await response.text() }));
+    await route.fulfill({ status, body: text });
+  });
+  await button("Start maintenance").click();
+  await shows("Started maintenance on node dev1");
+  const checks = await dc1.health.state("critical");
+  expect(checks.filter(({ Notes }) => Notes === "kernel").map(({ Node }) => Node)).toEqual([
+    "dev1",
+  ]);
+});
+
 test("refuses to undo a deregistration after the ID was registered again", async () => {
   await registerExternal("rds", "db", "192.0.2.10");
   await visit("dc1/services/db");
@@ -300,6 +324,20 @@ test("fails back only the instances that the failover has drained", async () => 
   expect(await drained(dc1, "pay")).toEqual({ "pay-2": "bad disk" });
 });
 
+test("preselects the instances of now, not those of a dialog that was closed earlier", async () => {
+  for (const id of ["cart-1", "cart-2"]) await register(dc1, id);
+  await dc1.agent.beginMaintenance("bad disk", { serviceId: "cart-1" });
+  await dc1.agent.beginMaintenance("Failover: drill", { serviceId: "cart-2" });
+  await visit("dc1/services/cart?action=maintenance");
+  await page.getByLabel("Select all").check();
+  await page.keyboard.press("Escape");
+
+  await button("Maintenance…").click();
+  await button("End maintenance").click();
+  await shows(/^Ended maintenance on/);
+  expect(await drained(dc1, "cart")).toEqual({ "cart-1": "bad disk" });
+});
+
 test("offers no maintenance or deregistration for the servers' own service", async () => {
   await visit("dc1/services/consul");
   await page.getByRole("row", { name: /^consul on dev1/ }).waitFor();
@@ -368,4 +406,12 @@ test("finds and restores an instance on Consul's servers", { tags: ["consul-1_16
   expect(await api.health.service("db")).toMatchObject([
     { Service: { Address: "192.0.2.10" }, Checks: [{ CheckID: "db", Status: "warning" }] },
   ]);
+
+  // These servers pass no changes on, but the agent that serves the page needs no help.
+  await register(api, "own");
+  await page.goto(`${address}/ui/dc1/services/own?action=maintenance`);
+  await page.getByLabel("Reason").fill("upgrade");
+  await button("Start maintenance").click();
+  await shows("Started maintenance on 1 instance of own");
+  expect(await drained(api, "own")).toEqual({ own: "upgrade" });
 });

@@ -29,14 +29,14 @@ export function NodeActions({ dc, info }: NodeProps) {
         <RemoveNode dc={dc} info={info} />
       )}
       {/* In the address, so that the search can open the dialog. */}
-      {queryValue("action") === "maintenance" && <NodeMaintenance dc={dc} info={info} />}
+      {queryValue("action") === "maintenance" && <NodeMaintenance info={info} />}
     </>
   );
 }
 
 const closeDialog = (): void => setQueryValue("action", "");
 
-function NodeMaintenance({ dc, info }: NodeProps) {
+function NodeMaintenance({ info }: Pick<NodeProps, "info">) {
   // The form acts on the node that the user has seen, and stays if its agent fails meanwhile.
   const [seen] = useState(info);
   const { Node: node, Checks } = seen;
@@ -45,7 +45,7 @@ function NodeMaintenance({ dc, info }: NodeProps) {
       <DialogHeading text={`Maintenance for ${node}`} close={closeDialog} />
       {kindOf(seen) === "live" ? (
         <Maintenance
-          target={{ dc, node, serviceId: "" }}
+          target={{ node, serviceId: "" }}
           need={["node", node]}
           from={reasonIn(Checks, "")}
           close={closeDialog}

@@ -3,14 +3,12 @@
  * client changed the catalog, the agent would change it back at its next sync.
  */
 import type { Client } from "@rollcall/client";
-import { agentSettings } from "../agent-settings.ts";
 import { describeError, isForbidden, isUncertain } from "../api/errors.ts";
 import { done, partlyDone, refused, unknown, type Result } from "../api/result.ts";
 import { shellWord } from "../components/command-line.ts";
 import { reasonIn } from "./maintenance.ts";
 
 export interface AgentTarget {
-  readonly dc: string;
   readonly node: string;
   /** The ID of the service to change, or "" for the node itself. */
   readonly serviceId: string;
@@ -91,18 +89,15 @@ async function changeOne(api: Client, change: MaintenanceChange): Promise<Result
   }
 
   const flag = serviceId === "" ? "" : ` -service=${shellWord(serviceId)}`;
-  const options = serviceId === "" ? {} : { serviceId };
   return to === undefined
     ? await askAgent(api, change, {
         Action: "end-maintenance",
         command: `rollcall maint -disable${flag}`,
-        sendHere: () => api.agent.endMaintenance(options),
       })
     : await askAgent(api, change, {
         Action: "start-maintenance",
         Reason: to,
         command: `rollcall maint -enable${flag} -reason=${shellWord(to)}`,
-        sendHere: () => api.agent.beginMaintenance(to, options),
       });
 }
 
@@ -110,30 +105,26 @@ export const deregisterAtAgent = (api: Client, target: AgentTarget): Promise<Res
   askAgent(api, target, {
     Action: "deregister",
     command: `rollcall services deregister -id=${shellWord(target.serviceId)}`,
-    sendHere: () => api.agent.deregister(target.serviceId),
   });
 
 interface AgentRequest {
   readonly Action: string;
   readonly Reason?: string;
   readonly command: string;
-  /** Asks the agent that serves this page. It needs no help from servers, which may be Consul's. */
-  readonly sendHere: () => Promise<void>;
 }
 
 /** The leader's errors for a task that the agent has fetched, or may have. */
 const UNCONFIRMED = /has not reported the outcome|leader changed before the agent/;
 
+/** Always names the node, because a load balancer can send each request to another agent. */
 async function askAgent(
   api: Client,
-  { dc, node, serviceId: ServiceID }: AgentTarget,
-  { Action, Reason = "", command, sendHere }: AgentRequest,
+  { node, serviceId: ServiceID }: AgentTarget,
+  { Action, Reason = "", command }: AgentRequest,
 ): Promise<Result> {
-  const isServedHere = node === agentSettings.node && dc === agentSettings.datacenter;
   const body = { Action, ServiceID, Reason };
   try {
-    if (isServedHere) await sendHere();
-    else await api.call("PUT /v1/internal/ui/agent/:node", { path: node, body });
+    await api.call("PUT /v1/internal/ui/agent/:node", { path: node, body });
     return done("");
   } catch (error) {
     const reason = describeError(error);

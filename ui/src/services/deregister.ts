@@ -1,5 +1,6 @@
 /** Deregisters an instance: at its agent, or in the catalog if its node has failed or has none. */
 import type { Client } from "@rollcall/client";
+import { classifyError } from "../../../src/errors/index.ts";
 import {
   hasAgent,
   hasLiveAgent,
@@ -19,7 +20,7 @@ export const hasWrapper = (instance: Instance): boolean =>
       CheckID === runCheckId(instance.id) && processStateOf(Output) !== "lost",
   );
 
-export async function deregister(api: Client, dc: string, seen: Instance): Promise<Result> {
+export async function deregister(api: Client, seen: Instance): Promise<Result> {
   const { key, id, node } = seen;
   const records = await api.health.service(seen.record.Service.Service);
   const instance = records.map(instanceOf).find((one) => one.key === key);
@@ -29,7 +30,7 @@ export async function deregister(api: Client, dc: string, seen: Instance): Promi
 
   const text = `Deregistered ${id} on ${node}`;
   if (hasLiveAgent(instance)) {
-    const result = await deregisterAtAgent(api, { dc, node, serviceId: id });
+    const result = await deregisterAtAgent(api, { node, serviceId: id });
     return result.outcome === "done" ? done(text) : result;
   }
   await api.catalog.deregister({ Node: node, ServiceID: id });
@@ -51,5 +52,6 @@ async function restore(api: Client, { id, node, record }: Instance): Promise<Res
 
   const { OpIndex = 0, What = "" } = outcome.errors[0] ?? {};
   const name = OpIndex === 0 ? id : `the ${checks[OpIndex - 1]?.CheckID} check`;
-  return refused(What.includes("index is stale") ? `${name} was registered again` : What);
+  const isTaken = classifyError(What).reason === "index-stale";
+  return refused(isTaken ? `${name} was registered again` : What);
 }

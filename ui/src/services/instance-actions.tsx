@@ -10,10 +10,10 @@ import { AgentForm, Maintenance } from "./agent-form.tsx";
 import { deregister, hasWrapper } from "./deregister.ts";
 import { nodeReasonOf, ownReasonOf } from "./maintenance.ts";
 
-type InstanceProps = Readonly<{ dc: string; instance: Instance }>;
+type InstanceProps = Readonly<{ instance: Instance }>;
 type ActionsProps = InstanceProps & Readonly<{ close: () => void }>;
 
-export function InstanceActions({ dc, instance }: InstanceProps) {
+export function InstanceActions({ instance }: InstanceProps) {
   // The forms act on the instance that the user has seen, and stay if its agent fails meanwhile.
   const [seen, setSeen] = useState<Instance>();
   return (
@@ -26,12 +26,12 @@ export function InstanceActions({ dc, instance }: InstanceProps) {
       >
         <Icon of={Ellipsis} />
       </button>
-      {seen && <ActionsDialog dc={dc} instance={seen} close={() => setSeen(undefined)} />}
+      {seen && <ActionsDialog instance={seen} close={() => setSeen(undefined)} />}
     </>
   );
 }
 
-function ActionsDialog({ dc, instance, close }: ActionsProps) {
+function ActionsDialog({ instance, close }: ActionsProps) {
   const { id, node, address, record } = instance;
   const nodeReason = nodeReasonOf(instance);
   return (
@@ -42,7 +42,7 @@ function ActionsDialog({ dc, instance, close }: ActionsProps) {
       </p>
       {hasLiveAgent(instance) && nodeReason !== undefined && (
         <Maintenance
-          target={{ dc, node, serviceId: "" }}
+          target={{ node, serviceId: "" }}
           need={["node", node]}
           from={nodeReason}
           close={close}
@@ -51,7 +51,7 @@ function ActionsDialog({ dc, instance, close }: ActionsProps) {
       )}
       {hasLiveAgent(instance) && (
         <Maintenance
-          target={{ dc, node, serviceId: id }}
+          target={{ node, serviceId: id }}
           need={["service", record.Service.Service]}
           from={ownReasonOf(instance)}
           close={close}
@@ -68,13 +68,13 @@ function ActionsDialog({ dc, instance, close }: ActionsProps) {
           </p>
         </section>
       ) : (
-        <Deregistration {...{ dc, instance, close }} />
+        <Deregistration instance={instance} close={close} />
       )}
     </Dialog>
   );
 }
 
-function Deregistration({ dc, instance, close }: ActionsProps) {
+function Deregistration({ instance, close }: ActionsProps) {
   const { key, id, node, address, record } = instance;
   // The catalog also lets a token that can write the node remove its services.
   const isByNode = useAllowed("node", node, "write") && !hasLiveAgent(instance);
@@ -82,7 +82,7 @@ function Deregistration({ dc, instance, close }: ActionsProps) {
     target: key,
     job: `deregister ${id}`,
     needs: [isByNode ? ["node", node] : ["service", record.Service.Service]],
-    run: (api) => deregister(api, dc, instance),
+    run: (api) => deregister(api, instance),
     onDone: close,
   });
   return (

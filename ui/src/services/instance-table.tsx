@@ -132,7 +132,7 @@ function InstanceRow({
           </span>
         )}
         <span role="cell" class="row-actions">
-          {isLocal && !isServer(instance) && <InstanceActions dc={view.dc} instance={instance} />}
+          {isLocal && !isServer(instance) && <InstanceActions instance={instance} />}
         </span>
       </div>
       {isOpen && renderDetails !== undefined && (

@@ -1,5 +1,5 @@
 /** Starts or ends maintenance mode for several of a service's instances at once. */
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { Instance } from "../../../src/status/index.ts";
 import { useAction } from "../api/action.ts";
 import { useDraft } from "../api/draft.ts";
@@ -70,7 +70,7 @@ interface FormProps extends DialogProps {
 }
 
 export function MaintenanceForm({ view, mode, close }: FormProps) {
-  const { service, dc, instances } = view;
+  const { service, instances } = view;
   const isStart = mode !== "end";
   const canChange = (one: Instance): boolean =>
     canDrain(one) && (ownReasonOf(one) === undefined) === isStart;
@@ -79,12 +79,16 @@ export function MaintenanceForm({ view, mode, close }: FormProps) {
     keys: (isStart ? instances : likelyToEnd(instances)).map(({ key }) => key),
   });
   const draft = useDraft(`${mode} maintenance ${service}`, initial, ({ reason }) => reason !== "");
+  // A selection that was left without a reason would replace the preselection, and failing back
+  // could then end an unrelated maintenance.
+  useLayoutEffect(() => {
+    if (!draft.isChanged) draft.discard();
+  }, []);
   const { reason, keys } = draft.value;
   const selected = instances.filter((one) => canChange(one) && keys.includes(one.key));
 
   const to = isStart ? `${mode === "failover" ? FAILOVER_MARK : ""}${reason}` : undefined;
   const changes = selected.map((one) => ({
-    dc,
     node: one.node,
     serviceId: one.id,
     from: ownReasonOf(one),

@@ -79,8 +79,8 @@ export function RecordForm({ opened, ownId, obstacle }: RecordFormProps) {
   const [isReviewing, setReviewing] = useState(false);
   const [problem, setProblem] = useState("");
 
-  // The edits are compared with the version that the user sees. In `current`, a renamed policy would
-  // look like an edit, which would attach the policy that now has the old name.
+  // The edits are compared with the version that the user sees. In `current`, a renamed policy
+  // would look like an edit, which would attach the policy that now has the old name.
   const apply = (current: AccessRecord) =>
     ({
       ...current,

@@ -3,6 +3,7 @@
  * reverts them, and makes all other writes of several keys.
  */
 import type { Client, KvEntry } from "@rollcall/client";
+import { classifyError } from "../../../src/errors/index.ts";
 import { sizeOf } from "../api/read-entries.ts";
 import { done, refused, revert, type Result } from "../api/result.ts";
 import { countOf } from "../components/count-of.ts";
@@ -41,7 +42,7 @@ export async function deleteKey(api: Client, before: KvEntry): Promise<Result> {
   }
 
   const { OpIndex, What } = outcome.errors[0] ?? { OpIndex: 0, What: "" };
-  const isChanged = OpIndex === 0 && !What.includes("Permission denied");
+  const isChanged = OpIndex === 0 && classifyError(What).reason !== "permission-denied";
   return refused(isChanged ? "someone else changed or deleted this key" : What);
 }
 

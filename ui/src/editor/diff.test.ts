@@ -56,3 +56,8 @@ test("leaves out lines that are far from a change", () => {
 test("shows a text with more than 2,000 changed lines as replaced", () => {
   expect(show("a", `a${"\nb".repeat(2001)}`)).toBe(`-a+a${"+b".repeat(2001)}`);
 });
+
+test("shows control characters, invisible characters and halves of surrogate pairs", () => {
+  const [, shown] = withSymbols("", "a\0\u200B\u00A0\u202E\uD83D\t😀\n");
+  expect(shown).toBe("a<U+0000><U+200B><U+00A0><U+202E><U+D83D>\t😀\n");
+});

@@ -30,14 +30,22 @@ export function diffLines(before: string, after: string): readonly DiffLine[] {
   );
 }
 
+/** Joiners are left out, because emoji and several scripts need them. */
+const INVISIBLE = /(?![\t\n\u200C\u200D])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\u00A0]/gu;
+const symbolOf = (character: string): string =>
+  `<U+${character.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}>`;
+
 /**
- * Returns two texts with a visible symbol for each byte order mark and carriage return. If all
- * lines of both texts end with CRLF, the line ends are no difference, and get no symbol.
+ * Returns two texts with a symbol for each invisible character. If all lines of both texts end with
+ * CRLF, the line ends are no difference, and get no symbol.
  */
 export function withSymbols(before: string, after: string): readonly [string, string] {
   const isUniform = [before, after].every((text) => ["", "CRLF"].includes(lineEndName(text)));
   const show = (text: string): string =>
-    text.replaceAll("\r", isUniform ? "" : "␍").replaceAll(BYTE_ORDER_MARK, "<BOM>");
+    text
+      .replaceAll("\r", isUniform ? "" : "␍")
+      .replaceAll(BYTE_ORDER_MARK, "<BOM>")
+      .replace(INVISIBLE, symbolOf);
   return [show(before), show(after)];
 }
 

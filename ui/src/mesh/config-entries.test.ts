@@ -17,6 +17,14 @@ test("hides private keys in any field, and writes them back unchanged", () => {
   expect(hideNewKeys(`a ${pem("three")}b`)).toBe("a (new private key)\nb");
 });
 
+test("hides no other field after a private key that lacks its last line", () => {
+  const cut = { ...fields, PrivateKey: pem("one").slice(0, 35), Meta: { a: "shown", b: pem("x") } };
+  expect(JSON.parse(hideNewKeys(JSON.stringify(cut)))).toMatchObject({
+    PrivateKey: "(new private key)",
+    Meta: { a: "shown" },
+  });
+});
+
 test.each([
   ["a placeholder without its key", stored.text(), undefined, "Replace (hidden private key 1)"],
   ["another name", stored.text().replace('"a"', '"b"'), stored, "cannot be changed"],

@@ -95,8 +95,9 @@ const format = (fields: object): string => JSON.stringify(fields, undefined, 2);
 export const exampleOf = (Kind: ConfigKind): string =>
   format({ Kind, ...CONFIG_KINDS[Kind].example });
 
+/** A key without its last line ends with its JSON string, so that it hides no other field. */
 const PRIVATE_KEY =
-  /-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:-----END [A-Z ]*PRIVATE KEY-----|$)/g;
+  /-----BEGIN [A-Z ]*PRIVATE KEY-----(?:[^"\\]|\\[^])*?(?:-----END [A-Z ]*PRIVATE KEY-----|(?=")|\\?$)/g;
 const HIDDEN_KEY = /\(hidden private key (\d+)\)/g;
 
 export const hideNewKeys = (text: string): string => text.replace(PRIVATE_KEY, "(new private key)");
@@ -208,6 +209,12 @@ export function parseEntry(text: string, base?: StoredEntry): ParsedEntry {
 
 type Source = Readonly<{ LegacyID?: string; Peer?: string; Permissions?: readonly unknown[] }>;
 
+const isLegacy = (field: string): boolean => field.startsWith("Legacy");
+
+/** Returns a source without the ID, metadata and times of an intention that was created by ID. */
+export const withoutIds = (source: object | null): object =>
+  Object.fromEntries(Object.entries(source ?? {}).filter(([field]) => !isLegacy(field)));
+
 /** Only an entry in which all intentions have an ID, and need nothing newer, can keep the IDs. */
 function parseIds(fields: ParsedEntry["fields"], base: StoredEntry | undefined) {
   const { Sources, Meta } = fields as Readonly<{ Sources?: unknown; Meta?: object }>;
@@ -217,14 +224,11 @@ function parseIds(fields: ParsedEntry["fields"], base: StoredEntry | undefined) 
     sources.length > 0 &&
     Object.keys(Meta ?? {}).length === 0 &&
     sources.every((one) => one?.LegacyID && !one.Peer && !one.Permissions?.length);
-  const isLegacy = (field: string): boolean => field.startsWith("Legacy");
   if (keepsIds || !sources.some((one) => Object.keys(one ?? {}).some(isLegacy))) {
     return { keepsIds, warnings: [] };
   }
 
-  const kept = sources.map((one) =>
-    Object.fromEntries(Object.entries(one ?? {}).filter(([field]) => !isLegacy(field))),
-  );
+  const kept = sources.map(withoutIds);
   const warning = "Saving removes the IDs and metadata of these intentions (the Legacy fields).";
   return { fields: { ...fields, Sources: kept } as ParsedEntry["fields"], warnings: [warning] };
 }

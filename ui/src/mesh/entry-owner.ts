@@ -1,26 +1,28 @@
 import type { Client } from "@rollcall/client";
-import { agentSettings } from "../agent-settings.ts";
 
 /**
  * Returns the datacenter that applies the writes to the config entries and intentions of `dc`. A
  * secondary datacenter forwards them to its primary one, and its copies have other indexes. So a
  * check-and-set and an undo must read from the owner.
+ *
+ * Only the servers know the owner: a client agent needs no `primary_datacenter`, and a federated
+ * datacenter can be its own primary.
  */
 export async function findEntryOwner(api: Client, dc: string): Promise<string> {
-  const { datacenter: own, primaryDatacenter: primary } = agentSettings;
-  if (dc === own || dc === primary) return primary;
+  const acls = await api.call("GET /v1/acl/replication", { dc }).catch(() => undefined);
+  if (acls !== undefined) return acls.value.SourceDatacenter || dc;
 
-  // A federated datacenter can be its own primary, and no endpoint says so. A secondary one
-  // replicates the ACLs of its primary, and shares its trust domain.
-  const replication = await api.call("GET /v1/acl/replication", { dc }).catch(() => undefined);
-  if (replication?.value.SourceDatacenter) return replication.value.SourceDatacenter;
-  const [domain, primaryDomain] = await Promise.all(
-    [dc, primary].map((name) =>
-      api.call("GET /v1/connect/ca/roots", { dc: name, timeoutMs: 5000 }).then(
-        ({ value }) => value.TrustDomain,
-        () => "",
-      ),
-    ),
-  );
-  return domain && domain === primaryDomain ? primary : dc;
+  const states = await api.operator.replication({ dc }).catch(() => undefined);
+  if (states !== undefined) return states.find(({ Type }) => Type === "config entries")?.From ?? dc;
+
+  // Without ACLs, Consul's servers do not name their primary datacenter. But only there does each
+  // federation state have its original index.
+  const names = new Set([dc]);
+  for (const name of names) {
+    const request = { dc: name, timeoutMs: 5000 };
+    const answer = await api.call("GET /v1/internal/federation-states", request).catch(() => null);
+    if (answer?.value?.every((one) => one.ModifyIndex === one.PrimaryModifyIndex)) return name;
+    for (const { Datacenter } of answer?.value ?? []) names.add(Datacenter);
+  }
+  return dc;
 }

@@ -11,6 +11,7 @@ import { catalog } from "../api/catalog.ts";
 import { columnWidths } from "../components/column-widths.ts";
 import { commandLine } from "../components/command-line.ts";
 import { client } from "../api/connection.ts";
+import { findEntryOwner } from "./entry-owner.ts";
 import { useDecide, writeIntention } from "./intention-writes.ts";
 import {
   ANY,
@@ -59,6 +60,12 @@ async function read(options: ReadOptions, { source, destination }: Connection) {
   return { ...list, value: { intentions: list.value ?? [], isAllowed } };
 }
 
+/** During a migration, a secondary datacenter can have a history that its primary one lacks. */
+async function hasHistory(dc: string): Promise<boolean> {
+  const api = client.peek();
+  return (await prepareUndo(api, await findEntryOwner(api, dc))) !== undefined;
+}
+
 export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
   const { dc, service } = page;
   const connection = {
@@ -71,7 +78,7 @@ export function IntentionsPage({ page }: { readonly page: IntentionsPageOf }) {
     (options) => read(options, connection),
   );
   const [edited, edit] = useState<Connection>();
-  const canUndo = useLoaded(() => prepareUndo(client.peek(), dc).then(Boolean), dc).value ?? true;
+  const canUndo = useLoaded(() => hasHistory(dc), dc).value ?? true;
 
   if (value === undefined) {
     if (error === undefined) return <Loading title="Intentions" />;

@@ -112,9 +112,10 @@ export class UndoError extends Error {
   override readonly name = "UndoError";
   /**
    * The reason why the request cannot be reverted. `changed` means that a record is locked or has a
-   * later change; the option `skipChanged` then reverts the other records.
+   * later change; the option `skipChanged` then reverts the other records. `secondary` means that
+   * the record is a copy, whose change can be undone only in the primary datacenter.
    */
-  readonly reason: "changed" | "gap" | "unknown" | "unsupported" | "withheld";
+  readonly reason: "changed" | "gap" | "secondary" | "unknown" | "unsupported" | "withheld";
 
   constructor(reason: UndoError["reason"], message: string) {
     super(message);

@@ -1,6 +1,6 @@
 /** The step that reverts one row of the history, for each kind of record. */
 import type { StateChange } from "../endpoints.ts";
-import { ApiError, unlessMissing } from "../errors.ts";
+import { ApiError, UndoError, unlessMissing } from "../errors.ts";
 import type { KvEntry } from "../resources/kv.ts";
 import { parseStoredValue } from "../stored-value.ts";
 import type { Transport } from "../transport.ts";
@@ -56,11 +56,32 @@ export async function undoAcl(
 type Source = Readonly<{ Name: string; Peer?: string; LegacyID?: string }>;
 type Entry = Readonly<{ ModifyIndex: number; Status?: object; Sources?: readonly Source[] }>;
 
+/**
+ * A secondary datacenter forwards writes to its primary one, where its own indexes mean nothing.
+ *
+ * @throws {UndoError} in a secondary datacenter
+ */
+async function requirePrimary(transport: Transport, call: PlanOptions): Promise<void> {
+  let primary: string | undefined;
+  try {
+    primary = (await transport.call("GET /v1/acl/replication", call)).value.SourceDatacenter;
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.reason !== "acls-disabled") throw error;
+    // With ACLs, this endpoint would need `operator:read`.
+    const { value } = await transport.call("GET /v1/operator/replication", call);
+    primary = value?.find(({ Type }) => Type === "config entries")?.From;
+  }
+  if (!primary) return;
+  const text = `config entries and intentions belong to the primary datacenter. Run history and undo there, with -datacenter=${primary}`;
+  throw new UndoError("secondary", text);
+}
+
 export async function undoEntry(
   transport: Transport,
   row: StateChange,
   call: PlanOptions,
 ): Promise<UndoWrite> {
+  await requirePrimary(transport, call);
   const record = { kind: row.Kind as Write["kind"], name: row.Name, id: "" };
   const path = row.Kind === "intention" ? `service-intentions/${row.Name}` : row.Name;
   const reading = transport.call("GET /v1/config/:kindAndName", { ...call, ...READ, path });

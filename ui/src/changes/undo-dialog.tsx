@@ -2,7 +2,7 @@
  * The preview of an undo, or the reason why it is refused. The client makes the plan and the
  * writes.
  */
-import type { Client, UndoPlan } from "@rollcall/client";
+import { UndoError, type Client, type UndoPlan } from "@rollcall/client";
 import { useAction } from "../api/action.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { describeError } from "../api/errors.ts";
@@ -26,10 +26,12 @@ type UndoDialogProps = Readonly<{ index: number; folder: string | undefined }>;
 
 /** Returns the plan, or else the primary datacenter if the change is a copy of one made there. */
 async function readPreview(api: Client, dc: string, { index, folder }: UndoDialogProps) {
-  const plan = await planUndo(api.planner, index, folder);
-  const entries = plan.steps.filter(({ kind }) => kind === "config-entry" || kind === "intention");
-  const owner = entries.length > 0 ? await findEntryOwner(api, dc) : dc;
-  return owner === dc ? { plan } : { owner };
+  try {
+    return { plan: await planUndo(api.planner, index, folder) };
+  } catch (error) {
+    if (!(error instanceof UndoError) || error.reason !== "secondary") throw error;
+    return { owner: await findEntryOwner(api, dc) };
+  }
 }
 
 function titleOf(plan: UndoPlan, hasStarted: boolean): string {

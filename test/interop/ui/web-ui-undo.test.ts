@@ -150,6 +150,112 @@ test("sends the undo of a replicated config entry to the primary datacenter", as
   await expect.poll(() => dc1.config.get("service-defaults", "copied")).toBeUndefined();
 });
 
+test("refuses to plan an undo with the indexes of a secondary datacenter", async () => {
+  await dc1.config.set({ Kind: "service-defaults", Name: "replica" });
+  const rows = async () => (await dc1.history.list({ dc: "dc2", kind: "config-entry" })).Changes;
+  await expect.poll(async () => (await rows())?.[0]?.Name).toBe("service-defaults/replica");
+  const planning = dc1.planner.planUndo((await rows())?.[0]?.Index ?? 0, { dc: "dc2" });
+  await expect(planning).rejects.toThrow("-datacenter=dc1");
+});
+
+/** Makes another client's write just before the page's next write reaches the agent. */
+async function interpose(write: () => Promise<unknown>): Promise<void> {
+  let isDone = false;
+  await page.route(/v1\/(config|connect\/intentions)/, async (route) => {
+    if (route.request().method() !== "GET" && !isDone) {
+      isDone = true;
+      await write();
+    }
+    await route.continue();
+  });
+}
+
+const intend = (source: string, destination: string, Action: "allow" | "deny", Description = "") =>
+  dc1.call("PUT /v1/connect/intentions/exact", {
+    source,
+    destination,
+    body: { Action, Description },
+  });
+
+test.each([
+  ["Deny", "by-name"],
+  ["Delete", "by-name"],
+  ["Deny", "by-id"],
+  ["Delete", "by-id"],
+])("keeps a write that arrives during %s of an intention %s", async (verb, how) => {
+  const name = `${verb}-${how}`.toLowerCase();
+  const created = how === "by-id" ? await createIntention("web", name) : undefined;
+  if (created === undefined) await intend("web", name, "allow");
+  const Description = "theirs";
+  await interpose(() =>
+    created
+      ? dc1.call("PUT /v1/connect/intentions/:intention", {
+          path: created.ID,
+          body: { ...created, Action: "allow", Description },
+        })
+      : intend("web", name, "allow", Description),
+  );
+  await visit("dc1/intentions");
+  await button(`${verb} web → ${name}`).click();
+  expect(await page.locator(".message").innerText()).toContain("someone else changed");
+  expect(await intentionsTo(name)).toMatchObject([{ Action: "allow", Description }]);
+});
+
+test("changes and undoes an intention while another source gets one", async () => {
+  await intend("web", "busy", "allow");
+  await interpose(() => intend("api", "busy", "allow"));
+  const actions = async () => (await intentionsTo("busy")).map(({ Action }) => Action);
+  await visit("dc1/intentions");
+  await button("Deny web → busy").click();
+  await shows("Denied web → busy");
+  expect(await actions()).toEqual(["allow", "deny"]);
+  await undoMessage("Denied web → busy");
+  await expect.poll(actions).toEqual(["allow", "allow"]);
+});
+
+test("offers no Undo for a later write if its own has changed nothing", async () => {
+  await intend("web", "same", "allow");
+  await visit("dc1/intentions?source=web&destination=same");
+  await page.route(/v1\/history.*kind=intention/, async (route) => {
+    await intend("api", "same", "deny");
+    await route.continue();
+  });
+  await button("Allow").click();
+  await shows("Allowed web → same");
+  expect(await button("Undo").count()).toBe(0);
+});
+
+test("keeps the IDs and metadata of intentions through Deny, Allow and Delete", async () => {
+  const [api, web] = [await createIntention("api", "ids"), await createIntention("web", "ids")];
+  await visit("dc1/intentions?source=job&destination=ids");
+  await button("Deny web → ids").click();
+  await shows("Denied web → ids");
+  await button("Allow").click();
+  await shows("Allowed job → ids");
+  await button("Delete job → ids").click();
+  await shows("Deleted the job → ids intention");
+  expect(await intentionsTo("ids")).toMatchObject([api, { ...web, Action: "deny" }]);
+});
+
+test("changes and deletes a peer's intention, and not the local one with its name", async () => {
+  const local = { Name: "web", Action: "allow" } as const;
+  const Sources = [local, { ...local, Peer: "east" }];
+  await dc1.config.set({ Kind: "service-intentions", Name: "peered", Sources });
+  const read = async () => (await dc1.config.get("service-intentions", "peered"))?.Sources;
+  await visit("dc1/intentions?destination=peered");
+  await button("Deny peer:east/web → peered").click();
+  await shows("Denied peer:east/web → peered");
+  expect(await read()).toMatchObject([local, { Peer: "east", Action: "deny" }]);
+  await button("Delete peer:east/web → peered").click();
+  await shows("Deleted the peer:east/web → peered intention");
+
+  // This name would be stored as that of a local service, which looks like a peer's.
+  await page.getByRole("combobox", { name: "Source" }).fill("peer:west/web");
+  await button("Deny").click();
+  await shows("Couldn't change the peer:west/web → peered intention");
+  expect(await read()).toMatchObject([local]);
+});
+
 test("warns before it saves an unknown protocol", async () => {
   await visit("dc1/config/service-defaults");
   await review((text) => text.replace("web", "typo").replace("http", "htp"));
@@ -211,6 +317,85 @@ test("asks before it deletes an intention if the servers keep no history", async
   await shows("Deleted the web → archive intention");
   expect(await button("Undo").count()).toBe(0);
   expect(await intentionsTo("archive")).toEqual([]);
+});
+
+const WITHOUT_MESH = `-hcl=disable_update_check = true
+  connect { enabled = false }`;
+
+/** Starts a primary and a secondary datacenter without ACLs, and opens the UI of the latter. */
+async function openSecondary(implementation: "rollcall" | "consul-1.16", flag: string) {
+  const stack = new AsyncDisposableStack();
+  const common = { serverFlags: [flag, '-hcl=primary_datacenter = "main"'] };
+  const main = stack.use(await startCluster({ ...common, dc: "main", servers: [implementation] }));
+  // Client agents work without `primary_datacenter`, so many lack it.
+  const clients = [{ name: "ui", flags: ["-ui"] }];
+  const edge = stack.use(
+    await startCluster({
+      ...common,
+      dc: "edge",
+      servers: [implementation],
+      clients,
+      joinWan: main,
+    }),
+  );
+  const address = `http://${edge.agent("ui").address}:8500`;
+  const api = new Client({ address });
+  const fill = async () => {
+    for (let count = 0; count < 50; count++) await api.kv.put("filler", "", { dc: "main" });
+    return true;
+  };
+  await eventually("edge reaches main", fill, Boolean);
+  await opened[Symbol.asyncDispose]();
+  opened = await openPage(browser, address);
+  page = opened.page;
+  return Object.assign(stack, { api, url: `${address}/ui/edge` });
+}
+
+async function editEntryInSecondary({ api, url }: Readonly<{ api: Client; url: string }>) {
+  await api.config.set({ Kind: "service-defaults", Name: "web", Protocol: "grpc" });
+  await eventually("edge has the entry", () => api.config.get("service-defaults", "web"), Boolean);
+  await page.goto(`${url}/config/service-defaults/web`);
+  await button(/^Edit/).click();
+  await review((text) => text.replace("grpc", "http"));
+  await button(/^Save/).click();
+  expect(await page.locator(".message, [role=alert]:not(:empty)").first().innerText()).toContain(
+    "Saved service-defaults/web in the primary datacenter, main",
+  );
+}
+
+test("finds the primary datacenter without ACLs and without the mesh", async () => {
+  await using secondary = await openSecondary("rollcall", WITHOUT_MESH);
+  await editEntryInSecondary(secondary);
+});
+
+test("writes entries and intentions to Consul's servers", { tags: ["consul-1_16"] }, async () => {
+  await using secondary = await openSecondary("consul-1.16", "-hcl=disable_update_check = true");
+  const { api, url } = secondary;
+  const states = async () => (await api.call("GET /v1/internal/federation-states", {})).value;
+  await eventually("edge has both federation states", states, (all) => all?.length === 2);
+  await editEntryInSecondary(secondary);
+
+  const body = { SourceName: "a", DestinationName: "db", Action: "allow", Meta: { b: "c" } };
+  const { ID } = (await api.call("POST /v1/connect/intentions", { body })).value;
+  await page.goto(`${url}/intentions?source=a&destination=web`);
+  await button("Deny a → db").click();
+  await shows("Denied a → db");
+  await button("Per request…").click();
+  await button("Save").click();
+  await shows("Saved permissions for a → web");
+  await button("Delete…", page.getByRole("row", { name: /a → web/ })).click();
+  await button("Delete", dialog()).click();
+  await shows("Deleted the a → web intention");
+  await screenshot(page, "intentions-on-consul");
+  expect(await api.intention.list({ dc: "main" })).toMatchObject([{ ...body, ID, Action: "deny" }]);
+
+  const id = await api.query.create({ Name: "mail", Service: { Service: "mail" } });
+  await page.goto(`${url}/queries/${id}`);
+  await button("Edit…").click();
+  await page.getByLabel("Service", { exact: true }).fill("smtp");
+  await button("Save").click();
+  await shows("Saved prepared query mail");
+  expect((await api.query.get(id))?.Service.Service).toBe("smtp");
 });
 
 test("names the tag for which a query skips healthy instances", async () => {

@@ -2,11 +2,19 @@
  * Writes one intention, with Undo. A write is refused if somebody else has changed that intention
  * since the page read it.
  */
-import type { Client, Intention, IntentionInput } from "@rollcall/client";
+import type {
+  Client,
+  Intention,
+  IntentionInput,
+  ServiceIntentionsConfigEntry as Entry,
+} from "@rollcall/client";
 import { useAction } from "../api/action.ts";
 import { datacenter } from "../api/connection.ts";
+import { reasonOf } from "../api/errors.ts";
 import { prepareUndo } from "../api/prepare-undo.ts";
 import { done, type Result } from "../api/result.ts";
+import { formatTimeMs, wallMs } from "../browser.ts";
+import { withoutIds } from "./config-entries.ts";
 import { findEntryOwner } from "./entry-owner.ts";
 import { arrow, sameConnection, type Connection } from "./intentions.ts";
 
@@ -21,6 +29,9 @@ interface Change {
   readonly to: Rule;
 }
 
+const Kind = "service-intentions";
+/** A write starts again if another intention for its destination has changed in the meantime. */
+const ATTEMPTS_MAX = 3;
 const CONFLICT = "someone else changed this intention. Review it and try again";
 const fieldsOf = (rule: Rule) => ({
   Action: rule?.Action ?? "",
@@ -28,81 +39,91 @@ const fieldsOf = (rule: Rule) => ({
   Description: rule?.Description ?? "",
 });
 
+const isSameRule = (a: Rule, b: Rule): boolean =>
+  JSON.stringify(fieldsOf(a)) === JSON.stringify(fieldsOf(b));
+
 /** @param text the message if the change is done */
 export async function writeIntention(api: Client, change: Change, text: string): Promise<Result> {
   const { connection, from, to } = change;
-  const { destination } = connection;
-  const dc = await findEntryOwner(api, change.dc);
-  const findUndo = await prepareUndo(api, dc);
-  if (findUndo === undefined && from?.Permissions?.length && to?.Action) {
-    throw new Error("its permissions would be lost, with no way to undo. Delete it first");
+  const { source, destination } = connection;
+  if (from === undefined && `${source}${destination}`.includes("/")) {
+    throw new Error("a name can't have a slash. Add a peer's service in the config entry");
   }
+  const dc = await findEntryOwner(api, change.dc);
+  const options = { dc, consistency: "consistent" } as const;
 
-  const request = { dc, by: "destination", name: [destination] } as const;
-  const { value } = await api.call("GET /v1/connect/intentions/match", request);
-  const all = value?.[destination] ?? [];
-  const known = sameConnection(all, connection);
-  if (JSON.stringify(fieldsOf(known)) !== JSON.stringify(fieldsOf(from))) throw new Error(CONFLICT);
+  for (let count = 0; count < ATTEMPTS_MAX; count++) {
+    // The entry is read first, so that its index also guards the comparison.
+    const entry = await api.config.get(Kind, destination, options);
+    const request = { ...options, by: "destination", name: [destination] } as const;
+    const { value } = await api.call("GET /v1/connect/intentions/match", request);
+    const known = sameConnection(value?.[destination] ?? [], connection);
+    if (!isSameRule(known, from)) break;
 
-  await write(api, { ...change, dc }, all);
-  return done(text, await findUndo?.("intention", destination));
+    const findUndo = await prepareUndo(api, dc);
+    if (findUndo === undefined && from?.Permissions?.length && to?.Action) {
+      throw new Error("its permissions would be lost, with no way to undo. Delete it first");
+    }
+    if (!(await write(api, { ...change, dc }, entry))) continue;
+    // A write that changes nothing is not in the history, so Undo could find that of somebody else.
+    if (isSameRule(from, to)) return done(text);
+    return done(text, await findUndo?.("intention", destination));
+  }
+  throw new Error(CONFLICT);
 }
 
-/** @param all the intentions that can apply to the destination */
-async function write(api: Client, change: Change, all: readonly Intention[]): Promise<unknown> {
+/**
+ * Writes the destination's config entry, because the endpoints for one intention have no
+ * check-and-set, and cannot name a peer.
+ *
+ * @returns false if the entry has changed
+ */
+async function write(api: Client, change: Change, entry: Entry | undefined): Promise<boolean> {
   const { dc, connection, to } = change;
-  const { source, destination, peer } = connection;
-  const known = sameConnection(all, connection);
-  const rule = fieldsOf(to);
+  const { source, destination, peer = "" } = connection;
+  const all = entry?.Sources ?? [];
+  const isOwn = ({ Name, Peer = "" }: (typeof all)[number]): boolean =>
+    Name.toLowerCase() === source.toLowerCase() && Peer === peer;
+  const known = all.find(isOwn);
+  const own = to && { Name: source, Peer: peer, ...known, ...fieldsOf(to) };
+  const Sources: object[] = all.filter((one) => !isOwn(one));
+  // A changed intention keeps its place in the list.
+  if (own) Sources.splice(known ? all.indexOf(known) : all.length, 0, own);
+  const options = { dc, cas: entry?.ModifyIndex ?? 0 };
+  if (Sources.length === 0) return await api.config.delete(Kind, destination, options);
 
-  // A write by name removes the IDs and metadata of all intentions for the destination, but only
-  // it can have permissions or a peer.
-  const withIds = all.filter(
-    ({ ID, DestinationName }) => ID && DestinationName.toLowerCase() === destination.toLowerCase(),
-  );
-  const isById = withIds.length > 0 && !peer && (to === undefined || rule.Action !== "");
-  if (!isById && withIds.some(({ Meta }) => Object.keys(Meta ?? {}).length > 0)) {
+  // An intention with permissions or a peer has no ID, and then no other one in its entry has one.
+  if (all.some(({ LegacyID }) => LegacyID) && !peer && own?.Action !== "") {
+    const path = known?.LegacyID ?? "";
+    const names = { SourceName: own?.Name, DestinationName: entry?.Name };
+    const body = { ...fieldsOf(to), ...names, Meta: known?.LegacyMeta ?? {} } as IntentionInput;
+    if (known === undefined) {
+      // The servers assign the ID, and refuse a second intention for the source.
+      await api.call("POST /v1/connect/intentions", { dc, body });
+      return true;
+    }
+    try {
+      const LegacyUpdateTime = formatTimeMs(wallMs());
+      const dated = Sources.map((one) => (one === own ? { ...one, LegacyUpdateTime } : one));
+      const request = { ...options, body: { ...entry, Sources: dated } };
+      return (await api.call("PUT /v1/connect/intentions/restore", request)).value;
+    } catch (error) {
+      if (reasonOf(error) !== "method-unknown") throw error;
+      // Consul's servers keep the IDs only in a write without check-and-set.
+      await (own
+        ? api.call("PUT /v1/connect/intentions/:intention", { dc, path, body })
+        : api.call("DELETE /v1/connect/intentions/:intention", { dc, path }));
+      return true;
+    }
+  }
+
+  if (all.some(({ LegacyMeta }) => Object.keys(LegacyMeta ?? {}).length > 0)) {
     throw new Error(
       `the intentions for ${destination} would lose their metadata. To accept that, make this change in the service-intentions/${destination} config entry`,
     );
   }
-  if (peer) return await writeSourceOfPeer(api, change);
-  if (to === undefined) {
-    return await (known?.ID
-      ? api.call("DELETE /v1/connect/intentions/:intention", { dc, path: known.ID })
-      : api.call("DELETE /v1/connect/intentions/exact", { dc, source, destination }));
-  }
-
-  // The agent accepts its own null values.
-  const names = { SourceName: source, DestinationName: destination };
-  const body = { ...rule, ...names, JWT: known?.JWT } as IntentionInput;
-  if (!isById) {
-    return await api.call("PUT /v1/connect/intentions/exact", { dc, source, destination, body });
-  }
-  const request = { dc, body: { ...body, Meta: known?.Meta ?? {} } };
-  return await (known?.ID
-    ? api.call("PUT /v1/connect/intentions/:intention", { ...request, path: known.ID })
-    : api.call("POST /v1/connect/intentions", request));
-}
-
-/**
- * Writes an intention whose source is in a peer. That needs the config entry, because only it can
- * name a peer.
- */
-async function writeSourceOfPeer({ config }: Client, change: Change): Promise<void> {
-  const { dc, connection, to } = change;
-  const { source, destination, peer = "" } = connection;
-  const Kind = "service-intentions";
-  const entry = await config.get(Kind, destination, { dc });
-  const others = (entry?.Sources ?? []).filter(
-    ({ Name, Peer }) => Name.toLowerCase() !== source.toLowerCase() || Peer !== peer,
-  );
-  const Sources = to ? [...others, { ...fieldsOf(to), Name: source, Peer: peer }] : others;
-  const options = { dc, cas: entry?.ModifyIndex ?? 0 };
-  const isWritten = await (Sources.length === 0
-    ? config.delete(Kind, destination, options)
-    : config.set({ ...entry, Kind, Name: destination, Sources }, options));
-  if (!isWritten) throw new Error(CONFLICT);
+  const next = { Name: destination, ...entry, Kind, Sources: Sources.map(withoutIds) } as const;
+  return await api.config.set(next, options);
 }
 
 /** Returns the action that allows or denies a connection, in place of its permissions. */

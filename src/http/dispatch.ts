@@ -42,6 +42,7 @@ import {
   SECRET_PARAMETER,
   type Query,
 } from "./query-string.ts";
+import { RepeatedWrites } from "./repeated-writes.ts";
 import { refuseOtherScopes } from "./request-scope.ts";
 import { HttpRequest } from "./request.ts";
 import { EncodingCache, respond, respondEmpty, textBody, type HttpResponse } from "./response.ts";
@@ -75,6 +76,7 @@ export class Dispatcher {
   readonly #largeEncodings = { priority: "bulk" as const, queue: new SerialQueue() };
   readonly #watchEncodings = { priority: "watch" as const, queue: new SerialQueue() };
   readonly #writes: AbandonedWrites;
+  readonly #repeatedWrites = new RepeatedWrites();
 
   constructor(context: HttpContext) {
     this.#context = context;
@@ -261,6 +263,7 @@ export class Dispatcher {
       if (!settings.allowsWriteFrom(peer.host)) {
         throw new RollcallError("request/forbidden", "Access is restricted");
       }
+      this.#repeatedWrites.admit(request.header("x-rollcall-write-id"));
       refusal = settings.browserRequests.checkWrite(method, headers);
     } else if (route.isPage !== true) refusal = settings.browserRequests.checkRead(headers);
     if (refusal !== undefined) {

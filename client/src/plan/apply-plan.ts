@@ -109,7 +109,8 @@ async function renewMoves(
 
 function mayHaveTakenEffect(error: Error | undefined): boolean {
   if (error instanceof NoAnswerError) return error.reason !== "unreachable";
-  // A proxy responds with these statuses if it has lost the agent's response.
-  if (error instanceof ApiError) return error.mayHaveTakenEffect || error.status > 501;
-  return !(error instanceof RangeError);
+  if (!(error instanceof ApiError)) return !(error instanceof RangeError);
+  // Consul adds no warning to the error of a lost connection. A proxy responds with a status above
+  // 501 if it has lost the agent's response.
+  return error.mayHaveTakenEffect || error.reason === "connection-lost" || error.status > 501;
 }

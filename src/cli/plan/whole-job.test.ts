@@ -69,6 +69,22 @@ test("kv restore -recurse reverts all transactions of a large deletion, and no o
   expect(await lab.read()).toEqual(expected);
 });
 
+test("a write is unknown if a Consul server loses its connection to the leader", async () => {
+  await using lab = await startPlanLab();
+  await lab.put("a", 1);
+  const host: Partial<CliHost> = {
+    connectPlanner: async (send, clock) =>
+      connectPlanner(async (url, { body = null, ...init }) => {
+        const response = await send(url, { ...init, ...(body && { body }) });
+        const isWrite = typeof body === "string" && body.includes('"Value"');
+        return isWrite ? new Response("rpc error making call: EOF", { status: 500 }) : response;
+      }, clock),
+  };
+
+  expect(await lab.run("kv cp a b", host)).toEqual(failure(/may or may not/));
+  expect(await lab.read()).toEqual({ a: "1", b: "1" });
+});
+
 /**
  * Changes the responses to those of an agent that does not report expiry times.
  *

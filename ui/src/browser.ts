@@ -30,7 +30,8 @@ export function after(delayMs: number, fire: () => void): () => void {
 
 /** The network and the timers for a client of the API. */
 export const runtime: Runtime = {
-  fetch: (url, init) => fetch(url, init),
+  // The browser's cache would keep secrets on disk, also after a logout.
+  fetch: (url, init) => fetch(url, { ...init, cache: "no-store" }),
   nowMs: () => performance.now(),
   random,
   after: (delayMs, fire) => ({ cancel: after(delayMs, fire), unref: () => {} }),

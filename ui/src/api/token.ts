@@ -6,10 +6,16 @@
  * token ends, `login/end-login.ts` replaces the whole document.
  */
 import { signal } from "@preact/signals";
-import { readStorage, wallMs, writeStorage } from "../browser.ts";
+import { randomSecret, readStorage, wallMs, writeStorage } from "../browser.ts";
 
 const KEY = "rollcall-token";
 const ISSUED_KEY = "rollcall-token-issued";
+/**
+ * Names the current login in the local storage, and the login of the tab's token in the session
+ * storage. A tab that is closed, unloaded or on another site misses the message of a logout, but
+ * finds on its return that the two differ.
+ */
+const LOGIN_ID_KEY = "rollcall-login-id";
 const KEPT_FOR_MS = 12 * 60 * 60 * 1000;
 
 export interface Credential {
@@ -22,10 +28,10 @@ const NO_CREDENTIAL: Credential = { secret: "" };
 
 type Message =
   | Readonly<{ kind: "request" }>
-  | Readonly<{ kind: "token"; credential: Credential }>
+  | Readonly<{ kind: "token"; credential: Credential; loginId: string }>
   | Readonly<{ kind: "logout" }>;
 
-let current = tabCredential() ?? keptCredential() ?? NO_CREDENTIAL;
+let current = storedCredential();
 export const currentCredential = (): Credential => current;
 
 /** The token of this document. It changes only from "" to a secret. */
@@ -39,16 +45,20 @@ const tabs = typeof BroadcastChannel === "undefined" ? undefined : new Broadcast
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- only windows have one
 const send = (message: Message): void => tabs?.postMessage(message);
 
+const sendCredential = (): void =>
+  send({ kind: "token", credential: current, loginId: currentLoginId() });
+
 /** Makes all tabs use a token. `isKept` also stores it for later tabs. */
 export function storeToken(credential: Credential, { isKept }: { readonly isKept: boolean }): void {
-  setCredential(credential);
+  writeStorage("local", LOGIN_ID_KEY, randomSecret());
+  setCredential(credential, currentLoginId());
   const { secret, issued } = credential;
   writeStorage(
     "local",
     KEY,
     isKept ? JSON.stringify([wallMs() + KEPT_FOR_MS, secret, issued]) : "",
   );
-  send({ kind: "token", credential });
+  sendCredential();
 }
 
 /** Removes the token from all tabs, and from the storage of the browser. */
@@ -67,23 +77,22 @@ export function rejectToken(rejected: string): void {
 export function shareToken(): void {
   // The Back button can revive a document whose token has ended meanwhile.
   addEventListener("pageshow", ({ persisted }) => {
-    if (persisted) setCredential(tabCredential() ?? NO_CREDENTIAL);
+    if (persisted) setCredential(storedCredential(), currentLoginId());
   });
   if (tabs === undefined) return;
   tabs.addEventListener("message", ({ data }: MessageEvent<Message>) => {
     if (data.kind === "logout") discardOwnCopy();
     // A tab that was opened before an upgrade of the agent sends no credential.
-    else if (data.kind === "token") setCredential(data.credential ?? current);
-    else if (current.secret !== "") send({ kind: "token", credential: current });
+    else if (data.kind === "token") setCredential(data.credential ?? current, data.loginId ?? "");
+    else if (current.secret !== "") sendCredential();
   });
   if (current.secret === "") send({ kind: "request" });
 }
 
-function setCredential(credential: Credential): void {
-  const { secret, issued } = credential;
+function setCredential(credential: Credential, loginId: string): void {
+  const { secret } = credential;
   current = credential;
-  writeStorage("session", KEY, secret);
-  writeStorage("session", ISSUED_KEY, issued ? JSON.stringify(issued) : "");
+  storeInTab(credential, loginId);
   if (secret !== "") wasRejected.value = false;
   if (token.peek() === "") token.value = secret;
   else if (token.peek() !== secret) hasLoginEnded.value = true;
@@ -91,7 +100,23 @@ function setCredential(credential: Credential): void {
 
 function discardOwnCopy(): void {
   writeStorage("local", KEY, "");
-  setCredential(NO_CREDENTIAL);
+  writeStorage("local", LOGIN_ID_KEY, "");
+  setCredential(NO_CREDENTIAL, "");
+}
+
+function storeInTab({ secret, issued }: Credential, loginId: string): void {
+  writeStorage("session", KEY, secret);
+  writeStorage("session", ISSUED_KEY, issued ? JSON.stringify(issued) : "");
+  writeStorage("session", LOGIN_ID_KEY, loginId);
+}
+
+function currentLoginId(): string {
+  return readStorage("local", LOGIN_ID_KEY);
+}
+
+function storedCredential(): Credential {
+  if (readStorage("session", LOGIN_ID_KEY) !== currentLoginId()) storeInTab(NO_CREDENTIAL, "");
+  return tabCredential() ?? keptCredential() ?? NO_CREDENTIAL;
 }
 
 function tabCredential(): Credential | undefined {

@@ -4,9 +4,9 @@
  */
 import { ApiError, Client, NoAnswerError, type Consistency } from "@rollcall/client";
 import { batch, computed, signal } from "@preact/signals";
-import { reasonOf } from "./errors.ts";
+import { isAclNotFound, reasonOf } from "./errors.ts";
 import { agentSettings } from "../agent-settings.ts";
-import { isTabActive, pause, runtime, wallMs } from "../browser.ts";
+import { isTabActive, pause, randomSecret, runtime, wallMs } from "../browser.ts";
 import { page } from "../navigation/location.ts";
 import { isWrite } from "./is-write.ts";
 import type { SendWrite } from "./run-write.ts";
@@ -32,8 +32,11 @@ export const createClient = (dc: string, sendWrite: SendWrite): Client =>
     runtime: {
       ...runtime,
       fetch(url, init) {
-        const send = () => runtime.fetch(url, init);
-        return isWrite(init.method ?? "GET", url, init.body) ? sendWrite(send) : send();
+        if (!isWrite(init.method ?? "GET", url, init.body)) return runtime.fetch(url, init);
+        // The agent recognizes a write that the browser repeats after a lost reply.
+        const headers = new Headers(init.headers);
+        headers.set("X-Rollcall-Write-ID", randomSecret());
+        return sendWrite(() => runtime.fetch(url, { ...init, headers }));
       },
     },
   });
@@ -134,9 +137,24 @@ export function isTemporary(error: unknown, usedToken: string): boolean {
     return true;
   }
   if (!(error instanceof ApiError)) return false;
-  if (error.reason === "token-unknown") rejectToken(usedToken);
+  if (error.reason === "token-unknown") {
+    void rejectIfDeleted(usedToken);
+    return true;
+  }
 
   const isOutage = error.status >= 500 || error.reason === "token-unresolved";
   if (isOutage) checkConnection();
   return isOutage;
+}
+
+/**
+ * Ends the login if the agent's datacenter confirms that the token is gone. A server or a
+ * datacenter that lags doesn't know a new token yet, which must not cost the user their drafts.
+ */
+async function rejectIfDeleted(secret: string): Promise<void> {
+  try {
+    await client.peek().acl.token.self({ dc: agentSettings.datacenter, token: secret });
+  } catch (error) {
+    if (isAclNotFound(error)) rejectToken(secret);
+  }
 }

@@ -1,5 +1,6 @@
 /** The errors of requests: their meaning, and their wording for the user. */
 import { ApiError, NoAnswerError, type ErrorReason } from "@rollcall/client";
+import { UNKNOWN_EFFECT } from "../../../src/errors/index.ts";
 
 export const reasonOf = (error: unknown): ErrorReason | undefined =>
   error instanceof ApiError ? error.reason : undefined;
@@ -65,5 +66,8 @@ export function describeError(error: unknown): string {
   }
   // Each agent that forwards a request puts this prefix before the error.
   const text = error instanceof Error ? error.message : String(error);
-  return text.replaceAll("rpc error making call: ", "").replace(/\.$/, "");
+  return text
+    .replaceAll("rpc error making call: ", "")
+    .replace(UNKNOWN_EFFECT, "")
+    .replace(/\.$/, "");
 }

@@ -65,6 +65,15 @@ export function Failure({ title, error, needs }: FailureProps) {
     );
   }
   if (reasonOf(error) === "hostname-unknown") return <UnknownHostname title={title} />;
+  if (reasonOf(error) === "token-unknown" && token.value !== "") {
+    return (
+      <Notice icon={Lock} title={title} text="Your token is not valid in this datacenter.">
+        <button type="button" class="primary" onClick={() => (isLoginOpen.value = true)}>
+          Use another token
+        </button>
+      </Notice>
+    );
+  }
   if (isForbidden(error)) {
     return <Denied title={title} needs={needs} />;
   }

@@ -4,11 +4,14 @@
  * @module-tag chromium
  * @module-tag extended
  */
+import { once } from "node:events";
+import { createServer, request as forward } from "node:http";
+import { isDeepStrictEqual } from "node:util";
 import type { Page, Request } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { eventually } from "../harness/index.ts";
+import { eventually, nextAddress } from "../harness/index.ts";
 import { readRows } from "./read-rows.ts";
-import { RowCluster, type Visit } from "./row-cluster.ts";
+import { ROOT_TOKEN, RowCluster, type Visit } from "./row-cluster.ts";
 import type { ActionRow } from "./row-types.ts";
 
 const API = /\/v1\//;
@@ -53,6 +56,13 @@ const waitForState = (row: ActionRow, c: Visit, isDone: boolean) =>
     (state) => row.isDone(state, c) === isDone,
   );
 
+const waitForChange = (row: ActionRow, c: Visit, before: unknown) =>
+  eventually(
+    `the API shows a write of ${row.action}`,
+    () => row.read(c),
+    (state) => !isDeepStrictEqual(state, before),
+  );
+
 const { actions } = await readRows();
 
 describe.each(actions.map((row) => [row.action, row] as const))("%s", (action, row) => {
@@ -83,13 +93,18 @@ describe.each(actions.map((row) => [row.action, row] as const))("%s", (action, r
 
     await expectOutcome(c.page, action, row.afterConflict);
     if (row.afterConflict === "refused") expect(await row.read(c)).toEqual(theirs);
-    else await waitForState(row, c, row.afterConflict === "done");
+    else {
+      await waitForChange(row, c, theirs);
+      await waitForState(row, c, row.afterConflict === "done");
+    }
     expect(c.faults).toEqual([]);
   });
 
   test("reports an unknown result if its reply is cut off", async () => {
     await using c = await cluster.visit(row);
     const button = await row.prepare(c);
+    const before = await row.read(c);
+    const writes = recordWrites(c.page);
     await c.page.route(API, async (route) => {
       if (!isWrite(route.request())) return route.continue();
       await route.fetch();
@@ -98,6 +113,8 @@ describe.each(actions.map((row) => [row.action, row] as const))("%s", (action, r
     await button.click();
 
     await expectOutcome(c.page, action, "unknown");
+    expect(writes).toEqual([...new Set(writes)]);
+    await waitForChange(row, c, before);
     expect(c.faults).toEqual([]);
   });
 
@@ -129,4 +146,37 @@ describe.each(actions.map((row) => [row.action, row] as const))("%s", (action, r
     expect(page.url()).toContain(`/ui/${other}/nodes`);
     expect(c.faults).toEqual([]);
   });
+});
+
+// Playwright's `abort` doesn't show this: the browser's network stack repeats the request.
+test("writes once if the connection closes in place of the reply", async () => {
+  await using c = await cluster.visit();
+  const { page, name } = c;
+  let writeCount = 0;
+  const host = nextAddress();
+  const proxy = createServer((incoming, outgoing) => {
+    const { url: path, method, headers } = incoming;
+    const isCut = method === "PUT" && (writeCount += 1) === 1;
+    const target = { host: c.agents.agent("s1").address, port: 8500, path, method, headers };
+    const forwarded = forward(target, (response) => {
+      if (isCut) outgoing.destroy();
+      else response.pipe(outgoing.writeHead(response.statusCode ?? 500, response.headers));
+    });
+    forwarded.on("error", () => outgoing.destroy());
+    outgoing.on("close", () => forwarded.destroy());
+    incoming.pipe(forwarded);
+  }).listen(8080, host);
+  using _ = { [Symbol.dispose]: () => proxy.close().closeAllConnections() };
+  await once(proxy, "listening");
+
+  const { AccessorID } = await c.api.acl.token.create({ Description: name });
+  await page.addInitScript(`sessionStorage.setItem("rollcall-token", "${ROOT_TOKEN}")`);
+  await page.goto(`http://${host}:8080/ui/dc1/acls/tokens/${AccessorID}`);
+  await c.click("Duplicate");
+
+  const outcome = await messageOf(page, "duplicate-token").getAttribute("data-outcome");
+  const copies = (await c.api.acl.token.list()).filter(
+    (token) => token.Description.includes(name) && token.AccessorID !== AccessorID,
+  );
+  expect([outcome, copies.length]).toEqual(["unknown", 1]);
 });

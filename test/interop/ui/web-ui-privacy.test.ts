@@ -51,6 +51,11 @@ async function logIn(c: Visit, secret: string): Promise<void> {
   await c.page.keyboard.press("Enter");
 }
 
+/** Opens a page without loading a new document, as a link does. */
+const openInPlace = (page: Page, path: string) =>
+  page.evaluate(`history.pushState(null, "", "/ui/${path}");
+    dispatchEvent(new PopStateEvent("popstate"))`);
+
 const ENDS = [
   ["a logout", logOut],
   ["the deletion of the token", deleteToken],
@@ -90,8 +95,7 @@ test("shows the next user neither a draft nor My changes, also in another tab", 
   await c.click("Review");
   await page.getByRole("button", { name: /^Save/ }).click();
   await page.getByRole("button", { name: "Undo", exact: true }).first().waitFor();
-  await page.evaluate(`history.pushState(null, "", "/ui/dc1/config/service-defaults/");
-    dispatchEvent(new PopStateEvent("popstate"))`);
+  await openInPlace(page, "dc1/config/service-defaults/");
   await page.getByRole("heading", { name: "Create a config entry" }).waitFor();
   await page.locator(".cm-content").fill(marker);
 
@@ -104,6 +108,92 @@ test("shows the next user neither a draft nor My changes, also in another tab", 
   await page.getByRole("dialog").waitFor({ state: "detached" });
   expect(await editorText(page.locator(".cm-content"))).not.toContain(marker);
   expect(await page.locator(".own-changes").count()).toBe(0);
+});
+
+const waitForLogout = (page: Page): Promise<void> =>
+  page.getByRole("banner").getByRole("button", { name: "Log in" }).waitFor();
+
+/** Logs in through the dialog, and shows a key whose value is the marker. */
+async function showMarker(c: Visit): Promise<void> {
+  await c.api.kv.put(`${c.name}/a`, c.marker);
+  await c.open(`kv/${c.name}/a/edit`);
+  await logOut(c);
+  await logIn(c, ROOT_TOKEN);
+  await c.page.getByText(c.marker).waitFor();
+}
+
+test("shows nothing after a logout and the Back button, and caches no response", async () => {
+  await using c = await cluster.visit();
+  const { page, marker } = c;
+  const reads = new Set<string>();
+  page.on("request", (one) => void (one.url().includes("/v1/kv/") && reads.add(one.url())));
+  await showMarker(c);
+  await c.open("nodes");
+  await logOut(c);
+  await waitForLogout(page);
+
+  await page.goBack();
+  await page.getByText("Log in with a token that has").or(page.getByText(marker)).waitFor();
+  expect.soft((await everythingIn(page)).includes(marker), "the marker is back").toBe(false);
+  const cached = await page.evaluate<string[]>(`Promise.all(${JSON.stringify([...reads])}.map(
+    (url) => fetch(url, { cache: "only-if-cached", mode: "same-origin" })
+      .then((response) => response.text(), () => "")))`);
+  expect(reads.size).toBeGreaterThan(0);
+  expect(cached.join()).not.toContain(btoa(marker));
+});
+
+test("logs out a tab that showed another site during the logout", async () => {
+  await using c = await cluster.visit();
+  const { page, marker } = c;
+  await showMarker(c);
+  const other = await page.context().newPage();
+  await other.goto(page.url());
+  await other.getByText(marker).waitFor();
+  await page.goto("about:blank");
+  await logOut({ ...c, page: other });
+  await waitForLogout(other);
+
+  await page.goBack();
+  await page.getByText("Log in with a token that has").or(page.getByText(marker)).waitFor();
+  expect((await everythingIn(page)).includes(marker), "the marker is back").toBe(false);
+  expect(await page.evaluate("sessionStorage.length + localStorage.length")).toBe(0);
+});
+
+async function typeDraft(c: Visit): Promise<void> {
+  await c.open("acls/policies/create");
+  await c.page.getByLabel("Description").fill(c.marker);
+}
+
+test("asks before a reload discards a draft, but not before a logout does", async () => {
+  await using c = await cluster.visit();
+  const { page } = c;
+  await typeDraft(c);
+  await page.getByLabel("Description").click();
+  const asked: string[] = [];
+  page.on("dialog", (dialog) => void dialog.dismiss().then(() => asked.push(dialog.type())));
+
+  await page.evaluate("setTimeout(() => location.reload())");
+  await eventually("the browser asks", async () => asked.length, Boolean);
+  expect(await page.getByLabel("Description").inputValue()).toBe(c.marker);
+  await logOut(c);
+  await waitForLogout(page);
+  expect(asked).toEqual(["beforeunload"]);
+});
+
+test("keeps the login and its drafts if one server doesn't know the token", async () => {
+  await using c = await cluster.visit();
+  const { page } = c;
+  await typeDraft(c);
+  await c.api.kv.put(c.name, "the value");
+  const keys = /\/v1\/kv\//;
+  await page.route(keys, (route) => route.fulfill({ status: 403, body: "ACL not found" }));
+  await openInPlace(page, `dc1/kv/${c.name}/edit`);
+  await page.getByText("Your token is not valid in this datacenter.").waitFor();
+  await page.unroute(keys);
+
+  await page.getByText("the value", { exact: true }).waitFor();
+  await page.goBack();
+  expect(await page.getByLabel("Description").inputValue()).toBe(c.marker);
 });
 
 test("explains a secret that isn't ASCII", async () => {

@@ -107,8 +107,9 @@ describe.each(actions.map((row) => [row.action, row] as const))("%s", (action, r
     const writes = recordWrites(c.page);
     await c.page.route(API, async (route) => {
       if (!isWrite(route.request())) return route.continue();
-      await route.fetch();
-      return route.abort("connectionreset");
+      // A secondary datacenter first refuses some writes, and names the primary one.
+      const response = await route.fetch();
+      return response.ok() ? route.abort("connectionreset") : route.fulfill({ response });
     });
     await button.click();
 

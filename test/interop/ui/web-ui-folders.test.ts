@@ -8,6 +8,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { editorText, openBrowser, screenshot } from "./browser.ts";
 import { LargeCluster } from "./large-cluster.ts";
+import { SETTING } from "./settings/setting.ts";
 
 let browser: Browser;
 let cluster: LargeCluster;
@@ -163,9 +164,11 @@ test("imports the export of one folder into another", async () => {
   await page.getByText("Create staging/db/b").waitFor();
   await page.getByLabel("Import prod/ from keys.json into").fill("/staging");
   await page.getByText("A name can't start with a slash.").waitFor();
-  await cluster.send("PUT kv/staging/eu/a?ttl=1h&flags=7", "1");
+  // Keys don't expire on Consul's servers.
+  const [ttl, expiry] = SETTING === "consul" ? ["", ""] : ["&ttl=1h", ", never expires"];
+  await cluster.send(`PUT kv/staging/eu/a?flags=7${ttl}`, "1");
   await page.getByLabel("Import prod/ from keys.json into").fill("staging/eu");
-  await page.getByText("Change staging/eu/a, flags 7 → 0, never expires").waitFor();
+  await page.getByText(`Change staging/eu/a, flags 7 → 0${expiry}`).waitFor();
   await screenshot(page, "import");
   await click(page, "Import 2 keys");
   await page.getByText("Imported 2 keys").last().waitFor();

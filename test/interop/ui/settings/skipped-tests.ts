@@ -30,12 +30,18 @@ const SKIPPED: Readonly<Record<Setting, readonly Skipped[]>> = {
     {
       reason: "Consul's servers record no history",
       tests: [
+        "web-ui: allows and denies connections with intentions, with undo",
         "web-ui: changes fits",
         "web-ui-folders: restores a deleted folder from its page",
         "web-ui-folders: undoes all transactions of a large prune",
+        "web-ui-keys: shows a rejected rollout in its folder",
         "web-ui-large: searches the whole selected time",
         "web-ui-large: shows a recursive delete",
       ],
+    },
+    {
+      reason: "Consul's servers don't report the readers that a token can't see",
+      tests: ["web-ui-keys: shows a team its rollout"],
     },
     {
       reason: "Consul's servers record no usage",

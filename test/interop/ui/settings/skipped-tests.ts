@@ -37,11 +37,19 @@ const SKIPPED: Readonly<Record<Setting, readonly Skipped[]>> = {
         "web-ui-keys: shows a rejected rollout in its folder",
         "web-ui-large: searches the whole selected time",
         "web-ui-large: shows a recursive delete",
+        'web-ui-permissions: "" offers',
+        'web-ui-permissions: "changes" offers',
+        "web-ui-rollouts: never offers to undo an earlier change",
+        "web-ui-rollouts: shows a rejection and its edit on Overview",
       ],
     },
     {
       reason: "Consul's servers don't report the readers that a token can't see",
       tests: ["web-ui-keys: shows a team its rollout"],
+    },
+    {
+      reason: "every token can see that a Consul leader has no backups and no quota",
+      tests: ["web-ui-frame: Nodes and Cluster call nothing healthy"],
     },
     {
       reason: "Consul's servers record no usage",

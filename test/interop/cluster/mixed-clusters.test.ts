@@ -94,6 +94,11 @@ describe.each(TESTED_MIXTURES)("%s", (_, servers) => {
         await waitUntilHealthy(cluster);
         for (const address of addresses) expect(await writers.findLostKeys(address)).toEqual([]);
       }
+      // When Consul loads its snapshot, it computes another hash for this entry than at its write.
+      // A new version has the same hash everywhere.
+      const entry = { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } };
+      const written = await put(cluster.agent("s1"), "/v1/config", JSON.stringify(entry));
+      expect(written.status, written.body).toBe(200);
       const records = await expectSameRecords(addresses);
       for (const table of FILLED_TABLES) expect(records[table], table).not.toEqual({});
       await expectSameResponses(addresses);
@@ -109,7 +114,8 @@ describe.each(TESTED_MIXTURES)("%s", (_, servers) => {
     const [successor] = candidates;
     if (successor === undefined || candidates.has(leader)) return leader;
     const id = (await fetchRaftServers(leader)).find(({ Node }) => Node === successor.name)?.ID;
-    const { status, body } = await put(leader, `/v1/operator/raft/transfer-leader?id=${id}`);
+    const path = `/v1/operator/raft/transfer-leader?id=${id}`;
+    const { status, body } = await leader.request(path, { method: "POST" });
     expect(status, body).toBe(200);
     return waitUntilHealthy(cluster);
   }

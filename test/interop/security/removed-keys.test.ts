@@ -56,6 +56,8 @@ async function connectToAll(host: string, identity: Identity): Promise<Connectio
       ciphers: "DEFAULT:@SECLEVEL=0",
       rejectUnauthorized: false,
     });
+    // After an alert, Node never finishes a pending write, and so wouldn't close the socket.
+    secured.on("end", () => secured.destroy());
     secured.on("error", () => {}).write(start ?? "");
     connections.set(name, secured.unref());
   }

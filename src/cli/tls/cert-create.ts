@@ -96,7 +96,7 @@ Usage: rollcall tls cert create [options]
     stdout(`==> Using ${certificateFile} and ${keyFile}\n`);
     const pair = createAgentCertificate(platform, authority, {
       kind,
-      datacenter: datacenter.toLowerCase(),
+      datacenter,
       domain,
       node,
       days: flags.has("days") ? flags.int("days") : DEFAULT_DAYS,

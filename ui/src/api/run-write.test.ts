@@ -71,6 +71,8 @@ test.each<readonly [string, readonly Reply[], string, string]>([
 });
 
 test.each([
+  ["PUT", "acl/restore", '{"DryRun":true}', false],
+  ["PUT", "acl/restore", '{"DryRun":false}', true],
   ["GET", "kv/a", undefined, false],
   ["POST", "internal/acl/authorize", "[]", false],
   ["PUT", "txn", '[{"KV":{"Verb":"get"}},{"KV":{"Verb":"check-index"}}]', false],

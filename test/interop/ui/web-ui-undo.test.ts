@@ -246,6 +246,8 @@ test("changes and deletes a peer's intention, and not the local one with its nam
   await button("Deny peer:east/web → peered").click();
   await shows("Denied peer:east/web → peered");
   expect(await read()).toMatchObject([local, { Peer: "east", Action: "deny" }]);
+  // The row gets the change a moment after the message, and Delete compares with the row.
+  await button("Allow peer:east/web → peered").waitFor();
   await button("Delete peer:east/web → peered").click();
   await shows("Deleted the peer:east/web → peered intention");
 

@@ -82,7 +82,9 @@ describe("web UI", () => {
 
       // A button in a form opens its dialog only once the form is valid.
       for (const field of await page.locator("input[required]").all()) await field.fill("api");
-      for (const button of await page.getByRole("button", { name: /…$/, disabled: false }).all()) {
+      // Upload opens the browser's own dialog.
+      const label = /(?<!Upload)…$/;
+      for (const button of await page.getByRole("button", { name: label, disabled: false }).all()) {
         await button.press("Enter");
         await page.getByRole("dialog").waitFor();
         faults.push(...(await accessibilityFaults(page)));

@@ -93,7 +93,13 @@ async function send(path: string, body?: object): Promise<unknown> {
 
 async function register(Datacenter: string, Service: string, ...statuses: readonly string[]) {
   for (const [at, Status] of statuses.entries()) {
-    const Check = { Name: "HTTP", Status, ServiceID: Service, Output: "connection refused" };
+    const Check = {
+      CheckID: Service,
+      Name: "HTTP",
+      Status,
+      ServiceID: Service,
+      Output: "connection refused",
+    };
     const node = { Datacenter, Node: `app-${at}`, Address: `10.0.0.${at + 1}` };
     const write = () => send("catalog/register", { ...node, Service: { Service }, Check });
     await eventually(`${Datacenter} accepts ${Service}`, write, (done) => done === true);

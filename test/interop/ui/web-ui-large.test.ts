@@ -66,7 +66,7 @@ describe("web UI with real names and numbers", () => {
     ["services", "services", "Healthy"],
     ["service", `services/${BIG}`, "Instances"],
     ["instances", `services/${BIG}/instances`, "Instances"],
-    ["lookup", `services/${BIG}/lookup`, "Returned"],
+    ["lookup", `services/${BIG}/lookup?as=passing`, "Returned"],
     ["nodes", "nodes", "Nodes"],
     ["node", `nodes/${nodeName(5)}`, "Sessions"],
     ["keys", `kv/${FOLDER}`, "Keys"],
@@ -95,7 +95,7 @@ describe("web UI with real names and numbers", () => {
   test.each([
     ["instances by tag", `services/${BIG}/instances`, "Instances", "green", 4],
     ["instances by node", `services/${BIG}/instances`, "Instances", "7-12.eu", 1],
-    ["instances of a lookup", `services/${BIG}/lookup`, "Returned", "green", 3],
+    ["instances of a lookup", `services/${BIG}/lookup?as=passing`, "Returned", "green", 3],
     ["instances of a node", `nodes/${nodeName(5)}`, "Instances", BIG, 1],
     ["sessions of a node", `nodes/${nodeName(5)}`, "Sessions", BIG, 1],
     ["services of a peering", `peers/${PEER}`, "Exported services", "canary", 1],

@@ -248,7 +248,8 @@ test("changes and deletes a peer's intention, and not the local one with its nam
   expect(await read()).toMatchObject([local, { Peer: "east", Action: "deny" }]);
   // The row gets the change a moment after the message, and Delete compares with the row.
   await button("Allow peer:east/web → peered").waitFor();
-  await button("Delete peer:east/web → peered").click();
+  // The message can cover this button.
+  await button("Delete peer:east/web → peered").press("Enter");
   await shows("Deleted the peer:east/web → peered intention");
 
   // This name would be stored as that of a local service, which looks like a peer's.

@@ -2,7 +2,7 @@
 name: rollcall
 
 x-image: &image
-  image: rollcall:3.0.0
+  image: rollcall:4.0.0
   # No registry has the image. It is loaded from a release, or built below.
   pull_policy: never
 

@@ -1,5 +1,5 @@
 /** Rollcall's version. */
-export const VERSION = "3.0.0";
+export const VERSION = "4.0.0";
 /**
  * The last release, which is the earliest version that can run beside this one. It equals `VERSION`
  * until the next release gets its number.

@@ -2,28 +2,16 @@
  * Converts a guide to the secure configuration: agents serve only HTTPS and gRPC with TLS, require
  * certificates, and deny by default.
  *
- * The table "Token for | Needs" of the guide defines all tokens. Its first column has parts of
- * commands, or keys of `acl.tokens`. The second one has rules and service identities. A command
- * gets the token of the first row that matches, or none. Only the hidden `first` commands, which
- * prepare an example, have all permissions.
+ * Each command gets a token with only the permissions that the manual lists for it. Only the hidden
+ * `first` commands, which prepare an example, have all permissions.
  */
-import { lexer, type Tokens } from "marked";
 import { parsePage, type Block } from "./page-blocks.ts";
+import { AGENT_RULES, ALL_RULES, rulesFor } from "./permissions.ts";
 
-interface GuideToken {
-  readonly uses: readonly string[];
-  readonly needs: readonly string[];
-  readonly secret: string;
-}
-
-const SLOT = "acl.tokens.";
-const IDENTITY = "-service-identity=";
 const MANAGEMENT = "10000000-0000-4000-8000-000000000000";
-/** As in docs/security/access-control.md, "Agent tokens". */
-const AGENT_ROW = [
-  [`${SLOT}agent`],
-  ['node_prefix "" { policy = "write" }', 'service_prefix "" { policy = "read" }'],
-] as const;
+
+/** The secret of the token for each set of rules. */
+type Secrets = ReadonlyMap<string, string>;
 
 const SETUP = `
 cd secure
@@ -37,14 +25,13 @@ cd ..`;
 
 /** Returns the blocks of a guide, with those that prepare the secure configuration. */
 export function parseSecureGuide(markdown: string): readonly Block[] {
-  const tokens = parseTokens(markdown);
-  const blocks = parsePage(markdown).flatMap((block): Block[] => {
+  const page = parsePage(markdown);
+  const secrets = secretsOf(page);
+  const blocks = page.flatMap((block): Block[] => {
     if (block.kind !== "command") return [block];
     const command = toSecureCommand(block.command);
-    const token =
-      block.until === "exit code 0"
-        ? MANAGEMENT
-        : tokens.find(({ uses }) => uses.some((use) => block.command.includes(use)))?.secret;
+    const rules = block.until === "exit code 0" ? ALL_RULES : rulesFor(block.command, page);
+    const token = rules === ALL_RULES ? MANAGEMENT : secrets.get(rules);
     const needsCluster = token !== undefined && !block.command.includes("rollcall agent");
     return [
       ...(needsCluster ? [prepare("bash secure/create-tokens.sh")] : []),
@@ -53,8 +40,8 @@ export function parseSecureGuide(markdown: string): readonly Block[] {
     ];
   });
   return [
-    { kind: "file", name: "secure/agent.hcl", text: agentConfig(tokens) },
-    { kind: "file", name: "secure/create-tokens.sh", text: tokenScript(tokens) },
+    { kind: "file", name: "secure/agent.hcl", text: agentConfig(secrets) },
+    { kind: "file", name: "secure/create-tokens.sh", text: tokenScript(secrets) },
     prepare(SETUP),
     ...blocks,
   ];
@@ -76,33 +63,18 @@ function toSecureCommand(command: string): string {
     .replaceAll("curl ", "$&-H X-Consul-Token:$CONSUL_HTTP_TOKEN ");
 }
 
-/** Returns the code spans in both cells of each row of the table "Token for | Needs". */
-export function parseTokenTable(markdown: string): readonly (readonly string[])[][] {
-  const table = lexer(markdown).find(
-    (token): token is Tokens.Table =>
-      token.type === "table" && (token as Tokens.Table).header[0]?.text === "Token for",
-  );
-  if (table === undefined) throw new Error('the guide has no table "Token for | Needs"');
-  return table.rows.map((cells) =>
-    cells.map(({ text }) => [...text.matchAll(/`(.*?)`/g)].map(([, code = ""]) => code)),
+function secretsOf(page: readonly Block[]): Secrets {
+  const all = [
+    ...page.map((block) => (block.kind === "command" ? rulesFor(block.command, page) : "")),
+    ...AGENT_RULES.map(({ rules }) => rules),
+  ].filter((rules) => rules !== "" && rules !== ALL_RULES);
+  return new Map(
+    all.map((rules, at) => [rules, `20000000-0000-4000-8000-${String(at).padStart(12, "0")}`]),
   );
 }
 
-function parseTokens(markdown: string): readonly GuideToken[] {
-  return [...parseTokenTable(markdown), AGENT_ROW].map(([uses = [], needs = []], at) => ({
-    uses,
-    needs,
-    secret: `20000000-0000-4000-8000-${String(at).padStart(12, "0")}`,
-  }));
-}
-
-const withPrefix = (texts: readonly string[], prefix: string): readonly string[] =>
-  texts.filter((text) => text.startsWith(prefix)).map((text) => text.slice(prefix.length));
-
-function agentConfig(tokens: readonly GuideToken[]): string {
-  const slots = tokens.flatMap(({ uses, secret }) =>
-    withPrefix(uses, SLOT).map((slot) => `${slot} = "${secret}"`),
-  );
+function agentConfig(secrets: Secrets): string {
+  const slots = AGENT_RULES.map(({ slot, rules }) => `${slot} = "${secrets.get(rules)}"`);
   return `ports { http = -1, https = 8501, grpc = -1, grpc_tls = 8503 }
 encrypt = "pUqJrVyVRj5jsiYEkM/tFQ=="
 tls {
@@ -124,23 +96,17 @@ acl {
 }
 
 /** Creates the tokens that the current cluster lacks. A guide can start several clusters. */
-function tokenScript(tokens: readonly GuideToken[]): string {
-  const lines = tokens.map(({ needs, secret }, at) => {
-    const Name = `row-${at}`;
-    const Rules = needs.filter((need) => !need.startsWith(IDENTITY)).join("\n");
-    const token = {
-      AccessorID: secret.replace(/^2/, "3"),
-      SecretID: secret,
-      Policies: [{ Name }],
-      ServiceIdentities: withPrefix(needs, IDENTITY).map((ServiceName) => ({ ServiceName })),
-    };
+function tokenScript(secrets: Secrets): string {
+  const lines = [...secrets].map(([Rules, secret], at) => {
+    const Name = `rules-${at}`;
+    const token = { AccessorID: secret.replace(/^2/, "3"), SecretID: secret, Policies: [{ Name }] };
     return `create policy/name/${Name} '${JSON.stringify({ Name, Rules })}'
 create token/${token.AccessorID} '${JSON.stringify(token)}'`;
   });
   return `set -e
 acl() { curl --fail-with-body -H X-Consul-Token:${MANAGEMENT} "https://$CONSUL_HTTP_ADDR/v1/acl/$@"; }
 create() { acl $1 >/dev/null 2>&1 || acl \${1%%/*} -X PUT -d "$2"; }
-if acl token/${tokens.at(-1)?.secret.replace(/^2/, "3")}; then exit; fi
+if acl token/${[...secrets.values()].at(-1)?.replace(/^2/, "3")}; then exit; fi
 ${lines.join("\n")}
 `;
 }

@@ -50,7 +50,7 @@ afterAll(async () => {
 });
 
 const PAGE = parsePage(
-  readFileSync(new URL("../../../docs/mesh/vault-ca.md", import.meta.url), "utf8"),
+  readFileSync(new URL("../../../docs/mesh/service-certificates.md", import.meta.url), "utf8"),
 );
 const mountsOf = (name: string) => ({
   Address: vault.address,

@@ -120,7 +120,8 @@ test.each(Object.entries({ jwt, kubernetes, oidc }))(
     const path = new URL("../../docs/reference/auth-method-settings.md", import.meta.url);
     const sections = readFileSync(path, "utf8").split("\n## ");
     const section = sections.find((one) => one.startsWith(`The \`${type}\` type`));
-    expect(new Set(section?.match(/(?<=^\| `)\w+/gm))).toEqual(settingNames);
+    const firstCells = section?.match(/^\| `[^|]*/gm) ?? [];
+    expect(new Set(firstCells.join(" ").match(/\w+/g))).toEqual(settingNames);
   },
 );
 

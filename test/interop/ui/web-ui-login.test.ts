@@ -1,6 +1,6 @@
 /**
  * A browser logs in to the web UI at a real OpenID provider, with the auth method of
- * docs/security/single-sign-on.md. A client agent serves the UI below its own content path, and
+ * docs/security/auth-methods.md. A client agent serves the UI below its own content path, and
  * behind a reverse proxy with a prefix.
  *
  * @module-tag chromium
@@ -32,10 +32,10 @@ const NOT_STARTED =
   "This login was not started in this tab or has already been used. Log in again.";
 
 const GUIDE = readFileSync(
-  new URL("../../../docs/security/single-sign-on.md", import.meta.url),
+  new URL("../../../docs/security/auth-methods.md", import.meta.url),
   "utf8",
 );
-const GUIDE_CONFIG = JSON.parse(/```json[^\n]*\n(.*?)```/s.exec(GUIDE)?.[1] ?? "") as {
+const GUIDE_CONFIG = JSON.parse(/```json\n([^`]*OIDCClientID[^`]*)```/.exec(GUIDE)?.[1] ?? "") as {
   readonly OIDCClientID: string;
   readonly OIDCClientSecret: string;
 };

@@ -1,7 +1,7 @@
 /**
  * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 100
  * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its charts,
- * and the figures of docs/deploy/sizing.md from that file.
+ * and the figures of the READMEs and docs/deploy/sizing.md from that file.
  *
  *     CONSUL_1_16=/path/to/consul npx node bench/run.ts [WORKLOAD…]
  *
@@ -42,6 +42,7 @@ import type { Product, ProductName, Settings, Workload } from "./harness/workloa
 import { chart } from "./pages/chart.ts";
 import { FULL_ROUNDS, trialWarning } from "./pages/comparison.ts";
 import { growthChart } from "./pages/growth-chart.ts";
+import { readmePage, READMES } from "./pages/readme-pages.ts";
 import { HEADLINE_ROWS, headlineTable, resultsPage } from "./pages/results-page.ts";
 import { scaleOutChart } from "./pages/scale-out.ts";
 import { sizingPage } from "./pages/sizing-page.ts";
@@ -82,6 +83,9 @@ function writePages(results: Results) {
     "docs/deploy/sizing.md",
     sizingPage(results, readFileSync(inCheckout("docs/deploy/sizing.md"), "utf8")),
   );
+  for (const readme of READMES) {
+    write(readme.path, readmePage(results, readme, readFileSync(inCheckout(readme.path), "utf8")));
+  }
 }
 
 function readResults(): Results {

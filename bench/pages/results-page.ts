@@ -56,17 +56,21 @@ function valueOf({ values, failures }: ComparedRow, product: string) {
   return value === undefined ? "" : formatNumber(value);
 }
 
-/** Returns the table of the headline rows that have been measured. */
-export function headlineTable(results: Results) {
+export const HEADLINE_HEAD = ["Measure", "Ratio to Consul", "Rollcall", "Consul", "Unit"];
+
+/** Returns the cells of those rows in `titles` that have been measured. */
+export function headlineLines(results: Results, titles: Readonly<Record<string, string>>) {
   const rows = compare(results).flatMap((group) => group.rows);
-  const lines = Object.entries(HEADLINE_ROWS).flatMap(([id, title]) => {
+  return Object.entries(titles).flatMap(([id, title]) => {
     const row = rows.find((one) => one.id === id);
     if (row === undefined) return [];
     const values = [valueOf(row, "rollcall"), valueOf(row, "consul")];
     return [[title, marked(row.ratio?.median), ...values, row.unit]];
   });
-  return markdownTable([["Measure", "Ratio to Consul", "Rollcall", "Consul", "Unit"], ...lines]);
 }
+
+export const headlineTable = (results: Results) =>
+  markdownTable([HEADLINE_HEAD, ...headlineLines(results, HEADLINE_ROWS)]);
 
 function cellsOf(row: ComparedRow) {
   const { title, unit, ratio, share, cpuRatio, p99Ratio } = row;

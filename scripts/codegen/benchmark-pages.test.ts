@@ -17,6 +17,8 @@ const PAGES = [
   "docs/drawings/benchmark.svg",
   "docs/drawings/growth.svg",
   SIZING_PAGE,
+  "README.md",
+  "README.zh-CN.md",
 ];
 const inCheckout = (path: string): string =>
   fileURLToPath(new URL(`../../${path}`, import.meta.url));

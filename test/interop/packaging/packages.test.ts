@@ -100,12 +100,12 @@ test("the package has the manual, whose pages its errors name", () => {
   expect(listPages(join(project, "node_modules/rollcall"))).toEqual(listPages(root));
 });
 
-test("the example of the README runs", async () => {
-  const blocks = parsePage(readFileSync(join(root, "README.md"), "utf8"));
-  const at = blocks.findIndex((block) => block.kind === "file" && block.name === "embedded.mjs");
+test("the first example of the guide to embedding runs", async () => {
+  const blocks = parsePage(readFileSync(join(root, "docs/develop/embedding.md"), "utf8"));
+  const at = blocks.findIndex((block) => block.kind === "file" && block.name === "agent.mjs");
   const [example, use] = blocks.slice(at);
   if (example?.kind !== "file" || use?.kind !== "command") {
-    throw new Error("README.md has no example embedded.mjs with a command after it");
+    throw new Error("the guide has no example agent.mjs with a command after it");
   }
   write(example.name, example.text);
   const result = await inProject(use.command);

@@ -1,6 +1,6 @@
 /**
- * The units of docs/deploy/read-replicas.md and docs/services/deploy.md on a real systemd, in a
- * cluster from `secure init`. The tests of each group build on each other.
+ * The units of docs/deploy/sizing.md and docs/services/deploy.md on a real systemd, in a cluster
+ * from `secure init`. The tests of each group build on each other.
  *
  * @module-tag nightly
  * @module-tag root-namespaces
@@ -132,7 +132,7 @@ describe("the guide's unit for rollcall run", () => {
 
 describe("the template for read replicas", () => {
   const follow = (heading: string) =>
-    operator.runBlocks(blocksOf(readGuide("deploy/read-replicas", heading)));
+    operator.runBlocks(blocksOf(readGuide("deploy/sizing", heading)));
   const atReplica = `-http-addr=https://${SERVER}:21501`;
 
   test("has the sandbox of the server's unit, and does not start without its file", async () => {

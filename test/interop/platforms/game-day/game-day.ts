@@ -3,7 +3,7 @@
  * operator have seen. Each event is a test, so `-t NAME` plays only some of them.
  *
  * The screenshot and the log of each event are saved in .cache/game-day, or in `SCREENSHOTS`.
- * With `RECORD=1`, a run in which all events pass writes its table to docs/reference/game-day.md.
+ * With `RECORD=1`, a run in which all events pass writes its table to bench/GAME-DAY.md.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ import { Observers, VIEWS, type Sample } from "./observers.ts";
 import { ShopCluster, type Order } from "./shop-cluster.ts";
 
 const CHECKOUT = fileURLToPath(new URL("../../../..", import.meta.url));
-const PAGE = join(CHECKOUT, "docs/reference/game-day.md");
+const PAGE = join(CHECKOUT, "bench/GAME-DAY.md");
 const OUTPUT = process.env["SCREENSHOTS"] ?? join(CHECKOUT, ".cache/game-day");
 
 /** Both views must name a failure within this time. */

@@ -1,8 +1,9 @@
 /** Follows guides on the shop's cluster, each command with only the token that its guide names. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { blocksOf, outputMatches, type Block } from "../../docs/page-blocks.ts";
+import { readGuide } from "../../docs/read-guide.ts";
 import { parseTokenTable } from "../../docs/secure-guide.ts";
 import { eventually } from "../../harness/index.ts";
 import type { ShopCluster } from "./shop-cluster.ts";
@@ -37,12 +38,16 @@ export class GuideReader {
     });
   }
 
-  /** Creates the tokens and the files of a page, such as `docs/operate/reboot.md`. */
-  static async open(cluster: ShopCluster, page: string): Promise<GuideReader> {
-    const text = readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
+  /**
+   * Creates the tokens and the files of a page, such as `docs/services/deploy.md`.
+   *
+   * @param heading selects one section of the page
+   */
+  static async open(cluster: ShopCluster, page: string, heading?: string): Promise<GuideReader> {
+    const text = readGuide(`../${page.replace(/\.md$/, "")}`, heading);
     const tokens: GuideToken[] = [];
     for (const [uses = [], rules = []] of parseTokenTable(text)) {
-      const name = `${page.replaceAll(/\W/g, "-")}-${tokens.length}`;
+      const name = [page, heading, tokens.length].join("-").replaceAll(/\W/g, "-");
       const secret = await cluster.operate(`
         rollcall acl policy create -name=${name} -rules='${rules.join("\n")}' >/dev/null
         rollcall acl token create -policy-name=${name} -format=json | jq -r .SecretID`);

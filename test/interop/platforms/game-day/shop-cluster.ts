@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { blocksOf } from "../../docs/page-blocks.ts";
+import { parsePage } from "../../docs/page-blocks.ts";
 import { eventually, type CommandResult } from "../../harness/index.ts";
 import { buildExecutable } from "../../packaging/release-files.ts";
 import { SystemdMachines } from "../systemd-machines.ts";
@@ -72,8 +72,9 @@ export class ShopCluster implements AsyncDisposable {
       ${addClients.join("\n")}
       rollcall secure push -yes`);
 
-    for (const block of blocksOf(readFileSync(join(EXAMPLE, "README.md"), "utf8"))) {
-      if (block.kind === "command") await this.operate(block.command);
+    for (const block of parsePage(readFileSync(join(EXAMPLE, "README.md"), "utf8"))) {
+      const isSetup = block.runBy?.endsWith("/shop-cluster.ts") === true;
+      if (isSetup && block.kind === "command") await this.operate(block.command);
     }
     box.startProgram(["python3", OUTSIDE_SCRIPT]);
     await this.operate(CONNECT_WEBHOOK);

@@ -19,14 +19,16 @@ test.each([
 test("the documentation has all arguments, and valid examples", () => {
   const read = (path: string) =>
     readFileSync(new URL(`../../../docs/${path}.md`, import.meta.url), "utf8");
-  const page = read("deploy/cloud-auto-join") + read("reference/cloud-providers");
+  const page = read("reference/cloud-providers");
   for (const [name, { required, optional }] of Object.entries(PROVIDERS)) {
     const [, ...sections] = page.split(/^## /m);
     const section = sections.find((text) => text.includes(`provider=${name} `)) ?? "";
-    const documented = [...section.matchAll(/^\| `(\w+)`/gm)].map(([, argument]) => argument);
+    const firstCells = section.match(/^\| `[^|]*/gm) ?? [];
+    const documented = firstCells.flatMap((cell) => cell.match(/\w+/g) ?? []);
     expect(new Set(documented), name).toEqual(new Set([...required, ...optional]));
   }
-  for (const [, example = ""] of page.matchAll(/^retry_join += \["(.*)"\]/gm)) {
+  const examples = (read("deploy/addresses") + page).matchAll(/^retry_join += \["(.*)"\]/gm);
+  for (const [, example = ""] of examples) {
     parseDiscovery(example.replaceAll('\\"', '"'));
   }
 });

@@ -47,14 +47,11 @@ test.each(protoFiles())("the gRPC methods match src/%s.proto", async (file) => {
 
 test.each([
   "reference/commands",
-  "migrate/compatibility",
   "reference/configuration",
   "migrate/differences",
-  "migrate/envoy-differences",
   "reference/http-api",
   "reference/limits",
   "reference/metrics",
-  "migrate/refusals",
 ])("docs/%s.md matches the code", async (page) => {
   const path = `../../docs/${page}.md`;
   const markdown = readFileSync(new URL(path, import.meta.url), "utf8");

@@ -90,7 +90,7 @@ export function apiPage(group: ApiGroup, records: ApiRecords): string {
   ]);
   return `${paragraphs(
     `# HTTP API: ${group.title}`,
-    `${group.intro} See the [API overview](${OVERVIEW}) for conventions shared by all endpoints.`,
+    `${group.intro} See the [API overview](${OVERVIEW}) for shared conventions.`,
     "<!-- generated: api-group -->",
     markdownTable(["Endpoint", "Purpose"], contents),
     "## Endpoints",

@@ -1,12 +1,10 @@
 /**
- * Generates the tables of docs/migrate/compatibility.md: the features of Consul
- * (consul-features.ts), and whether Rollcall's routes, commands, keys and records have them.
- * Reasons for commands and keys come from their own tables.
+ * Generates a part of docs/migrate/differences.md: the features of Consul (consul-features.ts) that
+ * Rollcall's routes, commands, keys and records don't have.
  */
 import { unsupportedFeatureOf } from "../../src/mesh/config-entries/index.ts";
 import { AUTH_METHOD_TYPES } from "../../src/cli/migrate/differences/unsupported.ts";
 import { UNSUPPORTED_COMMANDS, COMMANDS as OWN_COMMANDS } from "../../src/cli/registry.ts";
-import type { KeyRow } from "../../src/config/keys/key-row.ts";
 import { KEYS as OWN_KEYS } from "../../src/config/keys/table.ts";
 import { openApiDocument } from "../../src/http/openapi.ts";
 import { ROUTES } from "../../src/http/routes/routes.ts";
@@ -29,7 +27,6 @@ import {
   FIELDS,
   FLAGS,
   KEYS,
-  OLDEST,
   type Versions,
 } from "./consul-features.ts";
 import { markdownTable } from "./markdown-table.ts";
@@ -47,26 +44,17 @@ const REASONS: readonly (readonly [start: string, reason: string])[] = [
 
 export async function compatibilityReference(): Promise<string> {
   return [
-    differences(),
-    section("HTTP API", "Endpoint", ENDPOINTS, endpointFault),
-    section("Fields", "Field", FIELDS, fieldFault),
-    section("Config entries", "Kind or field", CONFIG_ENTRIES, configEntryFault, ENTRIES_NOTE),
-    section("Envoy extensions", "Extension", ENVOY_EXTENSIONS, extensionFault, EXTENSIONS_NOTE),
-    section("Auth methods", "Type", AUTH_METHODS, authMethodFault, AUTH_METHODS_NOTE),
-    section("Commands", "Command", COMMANDS, commandFault),
-    section("Flags", "Flag", FLAGS, await flagFaults()),
-    section("Configuration keys", "Key", keyVersions(), keyFault, KEYS_NOTE),
+    `### Differences from Consul 1.16.4\n\n${apiDifferences()}`,
+    ...section("Endpoints", "endpoint", ENDPOINTS, endpointFault),
+    ...section("Fields", "field", FIELDS, fieldFault),
+    ...section("Config entries", "kind or field", CONFIG_ENTRIES, configEntryFault, ENTRIES_NOTE),
+    ...section("Envoy extensions", "extension", ENVOY_EXTENSIONS, extensionFault, EXTENSIONS_NOTE),
+    ...section("Auth methods", "type", AUTH_METHODS, authMethodFault, AUTH_METHODS_NOTE),
+    ...section("Commands", "command", COMMANDS, commandFault),
+    ...section("Flags", "flag", FLAGS, await flagFaults()),
+    ...section("Configuration keys", "key", KEYS, keyFault),
   ].join("\n\n");
 }
-
-function differences(): string {
-  const intro =
-    "These are the only differences found by comparing every endpoint and parameter, and every field in Consul's newest Go client. The last column gives the [finding](differences.md#findings) ID that `rollcall migrate check` reports.";
-  return `## Differences from Consul 1.16.4\n\n${intro}\n\n${apiDifferences()}`;
-}
-
-const KEYS_NOTE =
-  "This table lists the keys that Consul added after 1.16, and the older keys that Rollcall does not support. All other Consul 1.16 keys are supported and described in [Configuration keys](../reference/configuration.md).";
 
 const ENTRIES_NOTE =
   "The servers reject writes with an unsupported kind or field. Entries already written by Consul are kept and remain readable. " +
@@ -77,32 +65,29 @@ const EXTENSIONS_NOTE =
   "Without `builtin/otel-access-logging`, Envoy can't send access logs to an OpenTelemetry collector. Instead, use `AccessLogs` in `proxy-defaults` to write them to a file or standard output for the collector to read.";
 
 const AUTH_METHODS_NOTE =
-  "With an [auth method](../security/auth-methods.md), an app exchanges an existing identity for a token. " +
-  "**Tasks on Amazon ECS cannot log in**, because Consul's ECS integration uses `aws-iam`. If you run ECS tasks with ACLs, distribute their tokens another way before you migrate. " +
-  "[Discovering servers on ECS](../deploy/cloud-auto-join.md) doesn't require a login.";
+  "**Tasks on Amazon ECS cannot log in**, because Consul's ECS integration uses `aws-iam`. If you run ECS tasks with ACLs, distribute their tokens another way before you migrate.";
 
 /** Returns why Rollcall does not have a feature, or undefined if it does. */
 type FaultOf = (name: string) => string | undefined;
 
-/** @param note replaces the number of supported features */
+/** Returns the paragraphs about the missing features, or none if Rollcall has all of them. */
 function section(
   title: string,
   noun: string,
   versions: Versions,
   faultOf: FaultOf,
   note?: string,
-): string {
+): readonly string[] {
   const rows = Object.entries(versions).flatMap(([version, names]) =>
-    names.map((name) => {
+    names.flatMap((name) => {
       const fault = faultOf(name);
-      return [`\`${name}\``, version, fault === undefined ? "yes" : "no", fault ?? ""];
+      return fault === undefined ? [] : [[`\`${name}\``, version, fault]];
     }),
   );
-  const supported = rows.filter(([, , state]) => state === "yes").length;
-  const summary =
-    note ?? `Rollcall supports ${supported} of the ${rows.length} items in this table.`;
-  const table = markdownTable([noun, "In Consul since", "In Rollcall", "Reason"], rows);
-  return `## ${title}\n\n${summary}\n\n${table}`;
+  if (rows.length === 0) return [];
+
+  const table = markdownTable([`Unsupported ${noun}`, "In Consul since", "Reason"], rows);
+  return [`### ${title}`, ...(note === undefined ? [] : [note]), table];
 }
 
 function reasonFor(name: string): string {
@@ -179,38 +164,8 @@ async function flagFaults(): Promise<FaultOf> {
   return (name) => (flags.has(name) ? undefined : reasonFor(name));
 }
 
-/**
- * Returns the later keys of the community edition, and those of Consul 1.16 that have no effect in
- * Rollcall.
- */
-function keyVersions(): Versions {
-  const listed = Object.values(KEYS).flat();
-  const older = OWN_KEYS.filter(({ effect }) => effect.kind !== "enterprise")
-    .filter((row) => faultOfRow(row) !== undefined)
-    .map(({ key }) => key)
-    .filter((key) => !listed.some((name) => key === name || key.startsWith(`${name}.`)));
-  const faulty = (KEYS[OLDEST] ?? []).filter((name) => keyFault(name) !== undefined);
-  return { ...KEYS, [OLDEST]: [...older, ...faulty] };
-}
-
+/** Reports only unknown keys. docs/reference/configuration.md lists those without effect. */
 function keyFault(name: string): string | undefined {
-  const rows = OWN_KEYS.filter(({ key }) => key === name || key.startsWith(`${name}.`));
-  const [first] = rows;
-  if (first === undefined) return "the agent doesn't recognize this key and won't start with it";
-  return faultOfRow(rows.find((row) => faultOfRow(row) === undefined) ?? first);
-}
-
-function faultOfRow({ effect }: KeyRow): string | undefined {
-  switch (effect.kind) {
-    case "copied":
-    case "derived":
-    // These change nothing in Rollcall, for example because it never looks for updates.
-    case "ignored":
-      return undefined;
-    case "refused":
-    case "unsupported":
-      return effect.reason;
-    case "enterprise":
-      return "Consul Enterprise";
-  }
+  const isKnown = OWN_KEYS.some(({ key }) => key === name || key.startsWith(`${name}.`));
+  return isKnown ? undefined : "the agent doesn't recognize this key and won't start with it";
 }

@@ -88,7 +88,7 @@ ${formatKeys(keys.toSorted((a, b) => (a.key < b.key ? -1 : 1)))}`;
 function refusedKeys(): string {
   return `### Keys that prevent startup
 
-Rollcall doesn't support these keys, and either [ignoring them would be unsafe](../migrate/refusals.md) or Consul rejects them too. If you set one to anything other than Consul's default, the agent won't start and \`rollcall validate\` fails.
+Rollcall doesn't support these keys, and either [ignoring them would be unsafe](../migrate/differences.md#rejected-input-configuration) or Consul rejects them too. If you set one to anything other than Consul's default, the agent won't start and \`rollcall validate\` fails.
 
 ${reasonTable("refused")}`;
 }

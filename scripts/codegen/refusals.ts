@@ -1,7 +1,7 @@
 /**
- * All input that Consul 1.16.4 accepts and Rollcall refuses. docs/migrate/refusals.md shows it. A
- * refusal needs a harm: ignoring the input would grant access, lose data, or select other records.
- * Input without such a harm must work, or cause a warning.
+ * All input that Consul 1.16.4 accepts and Rollcall refuses. docs/migrate/differences.md shows it.
+ * A refusal needs a harm: ignoring the input would grant access, lose data, or select other
+ * records. Input without such a harm must work, or cause a warning.
  */
 import { markdownTable } from "./markdown-table.ts";
 
@@ -119,6 +119,6 @@ export const refusalsReference = (): string =>
   Object.entries(REFUSALS)
     .map(([title, rows]) => {
       const cells = rows.map(({ input, harm, reason }) => [input, HARMS[harm], reason]);
-      return `## ${title}\n\n${markdownTable(["Rollcall rejects", "Ignoring it would", "What would happen"], cells)}`;
+      return `### Rejected input: ${title}\n\n${markdownTable(["Rollcall rejects", "Ignoring it would", "What would happen"], cells)}`;
     })
     .join("\n\n");

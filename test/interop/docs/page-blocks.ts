@@ -48,11 +48,10 @@ export const isExamplePage = (path: string): boolean =>
   /^(docs\/(?!runbooks\/).+|(client\/|examples\/)?README|README\.zh-CN)\.md$/.test(path);
 
 /**
- * Example pages that need the toolchain of a language.
- * test/interop/programs/language-guides.test.ts runs them.
+ * Whether a page needs the toolchains of several languages.
+ * test/interop/programs/language-guides.test.ts runs it.
  */
-export const isLanguageGuide = (path: string): boolean =>
-  /^docs\/develop\/(spring|go|python|node)\.md$/.test(path);
+export const isLanguageGuide = (path: string): boolean => path === "docs/develop/clients.md";
 
 /** Returns the page without its generated parts (scripts/codegen/reference-pages.ts). */
 export const withoutGenerated = (markdown: string): string =>

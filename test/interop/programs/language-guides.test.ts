@@ -1,12 +1,13 @@
 /**
- * Runs the guides for Spring, Go, Python and Node as their pages show them: without ACLs, with only
- * the policy of the page, and in a cluster that then loses its servers. The shell of a page has no
- * network, so each test first downloads the packages of its guide.
+ * Runs the apps of examples/clients as docs/develop/clients.md shows them: without ACLs, with only
+ * their policy, and in a cluster that then loses its servers. The shell of a page has no network,
+ * so each test first downloads the packages of its app.
  *
  * @module-tag nightly
  */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { cpSync, existsSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { parsePage, type Block } from "../docs/page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "../docs/page-shell.ts";
@@ -15,17 +16,23 @@ import { prepare } from "../docs/secure-guide.ts";
 import { createDirectory, run } from "../harness/index.ts";
 import { ACL_FLAG, ROOT } from "./tool-policies.ts";
 
-const ACL_HEADING = "With access control";
+const PAGE = "develop/clients";
+const EXAMPLES = fileURLToPath(new URL("../../../examples/clients", import.meta.url));
 /** The first build downloads and compiles all packages. */
 const TIMEOUT_MS = 10 * 60_000;
 /** With only its simple compiler and collector, Java needs less time for a short run. */
 const JAVA_FLAGS = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
 
 interface Guide {
+  /** The app's folder in examples/clients. */
   readonly name: string;
+  /** The sections of the page that run the app. */
+  readonly headings: readonly string[];
+  /** The app's endpoints, whose responses must not change during an outage. */
+  readonly routes: string;
   readonly tags: readonly string[];
   /**
-   * Returns a script that runs with network access, in a directory with the files of the page. The
+   * Returns a script that runs with network access, in a directory with the files of the app. The
    * script downloads the packages, and prints the variables with which the shell of the page finds
    * them.
    */
@@ -35,6 +42,8 @@ interface Guide {
 const GUIDES: readonly Guide[] = [
   {
     name: "spring",
+    headings: ["Use Rollcall from Spring"],
+    routes: "/greeting /instances /call",
     tags: ["mvn"],
     download: () => `
       export JAVA_TOOL_OPTIONS='${JAVA_FLAGS}'
@@ -43,6 +52,8 @@ const GUIDES: readonly Guide[] = [
   },
   {
     name: "go",
+    headings: ["Use Rollcall from Go", "Try the service"],
+    routes: "/greeting /instances",
     tags: ["go"],
     download: (page) => `
       export CGO_ENABLED=0 GOFLAGS='-buildvcs=false -trimpath'
@@ -52,23 +63,27 @@ const GUIDES: readonly Guide[] = [
   },
   {
     name: "python",
+    headings: ["Use Rollcall from Python", "Try the service"],
+    routes: "/greeting /instances",
     tags: ["python3-venv"],
     download: (page) => `
       python3 -m pip download --quiet --dest wheels ${/py-consul==\S+/.exec(page)?.[0]} >&2
       echo "PIP_NO_INDEX=1 PIP_FIND_LINKS=$PWD/wheels"`,
   },
-  // The shell is inside the repository, where Node finds the client.
-  { name: "node", tags: [], download: () => "" },
+  {
+    name: "node",
+    headings: ["Use Rollcall from Node", "Try the service"],
+    routes: "/greeting /instances /call",
+    tags: [],
+    // The shell is inside the repository, where Node finds the client.
+    download: () => "",
+  },
 ];
 
 /** Downloads the packages of a guide, and returns the command that lets its shell use them. */
-async function downloadPackages({ download }: Guide, page: string): Promise<Block> {
+async function downloadPackages({ name, download }: Guide, page: string): Promise<Block> {
   const directory = createDirectory();
-  for (const block of parsePage(page)) {
-    if (block.kind !== "file") continue;
-    mkdirSync(dirname(join(directory, block.name)), { recursive: true });
-    writeFileSync(join(directory, block.name), block.text);
-  }
+  cpSync(join(EXAMPLES, name), directory, { recursive: true });
   const script = `cd '${directory}'\n${download(page)}`;
   const { code, stdout, stderr } = await run(["bash", "-e", "-c", script]);
   expect(code, stderr).toBe(0);
@@ -79,14 +94,14 @@ async function downloadPackages({ download }: Guide, page: string): Promise<Bloc
  * Returns the blocks of a page for an agent with ACLs. The commands have all permissions, and the
  * example only those of its policy.
  */
-function withAcls(steps: string, aclSection: string): readonly Block[] {
+function withAcls(steps: string, aclBlocks: readonly Block[]): readonly Block[] {
   const [agent, ...others] = parsePage(
     steps
       .replace("$ rollcall agent -dev", `$& '${ACL_FLAG}'`)
       .replaceAll(/^\$ (?=.* &$)/gm, () => "$ CONSUL_HTTP_TOKEN=$(cat greeter.token) "),
   );
   if (agent === undefined) throw new Error("the page has no commands");
-  return [agent, prepare(`export CONSUL_HTTP_TOKEN=${ROOT}`), ...parsePage(aclSection), ...others];
+  return [agent, prepare(`export CONSUL_HTTP_TOKEN=${ROOT}`), ...aclBlocks, ...others];
 }
 
 // oxlint-disable-next-line clusters/use-the-starter -- the agents run in the network of the page
@@ -113,22 +128,21 @@ record_changes_for() {
 const OUTAGE_S = 25;
 
 /** Returns the blocks of a page for a client agent with three servers, followed by their outage. */
-function withOutages(steps: string, aclSection: string): readonly Block[] {
+function withOutages(steps: string, aclBlocks: readonly Block[], routes: string): readonly Block[] {
   const client = `agent -data-dir=client -bind=127.0.0.1 ${JOIN}`;
-  const routes = ["/greeting", "/instances", "/call"].filter((route) => steps.includes(route));
   const hasNoChanges = "cat changes && test ! -s changes";
   const listed = `curl -H "X-Consul-Token: ${ROOT}" 'localhost:8500/v1/health/service/greeter?passing'`;
   const isListed = `${listed} | jq -e 'map(.Service.Port) == [8082]'`;
   return [
     prepare(`${CLUSTER_FUNCTIONS}\nfor n in 2 3 4; do start_server $n; done`),
-    ...withAcls(steps, aclSection).map((block) =>
+    ...withAcls(steps, aclBlocks).map((block) =>
       block.kind === "command"
         ? { ...block, command: block.command.replace("agent -dev", client) }
         : block,
     ),
     ...[
       isListed,
-      `ROUTES='${routes.join(" ")}'; ask_app >before 2>&1; ! grep -E 'curl:|8081' before`,
+      `ROUTES='${routes}'; ask_app >before 2>&1; ! grep -E 'curl:|8081' before`,
       `kill -9 $(cat s3.pid) $(cat s4.pid) && record_changes_for ${OUTAGE_S}`,
       hasNoChanges,
       `kill -9 $(cat s2.pid) && record_changes_for ${OUTAGE_S}`,
@@ -142,20 +156,25 @@ function withOutages(steps: string, aclSection: string): readonly Block[] {
 }
 
 for (const guide of GUIDES) {
-  const page = readGuide(`develop/${guide.name}`);
-  const aclSection = readGuide(`develop/${guide.name}`, ACL_HEADING);
-  const steps = page.replace(`## ${aclSection}`, "");
+  const steps = ["Start an agent", ...guide.headings]
+    .map((heading) => `## ${readGuide(PAGE, heading)}`)
+    .join("");
+  // An app's own policy takes the place of the page's.
+  const aclBlocks = parsePage(readGuide(PAGE, "With access control")).filter(
+    (block) => block.kind !== "file" || !existsSync(join(EXAMPLES, guide.name, block.name)),
+  );
+  const copyApp = prepare(`cp -R examples/clients/${guide.name}/. .`);
   const options = { tags: [...SHELL_TAGS, ...guide.tags], timeout: TIMEOUT_MS };
 
-  describe(`docs/develop/${guide.name}.md`, () => {
+  describe(`examples/clients/${guide.name}`, () => {
     test.for([
       ["without ACLs", () => parsePage(steps)],
-      ["with only its policy", () => withAcls(steps, aclSection)],
-      ["without a quorum, and without servers", () => withOutages(steps, aclSection)],
+      ["with only its policy", () => withAcls(steps, aclBlocks)],
+      ["without a quorum, and without servers", () => withOutages(steps, aclBlocks, guide.routes)],
     ] as const)("works %s", options, async ([, blocks]) => {
-      const packages = await downloadPackages(guide, page);
+      const packages = await downloadPackages(guide, steps);
       using shell = new PageShell();
-      await shell.runBlocks([packages, ...blocks()]);
+      await shell.runBlocks([packages, copyApp, ...blocks()]);
       // The stopped instance has deregistered itself. A failed check alone would also hide it from
       // the lookups of the page.
       const registered = `curl -H 'X-Consul-Token: '$CONSUL_HTTP_TOKEN localhost:8500/v1/agent/services`;

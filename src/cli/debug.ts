@@ -29,7 +29,7 @@ Usage: rollcall debug [options]
 
   Captures the agent's metrics and logs and saves them to an archive, along with
   its configuration and member list. If you interrupt the capture, the archive
-  is still written.
+  is still written. An existing archive with the same name is overwritten.
 
   The archive excludes tokens, encryption keys and the credentials of health
   checks. It may include service names, key names, addresses, and the arguments

@@ -11,7 +11,9 @@ export const forceLeave: Command = {
 Usage: rollcall force-leave [options] name
 
   Forces a failed member into the "left" state so that the cluster stops trying
-  to reconnect to it. A member that is still alive will rejoin.
+  to reconnect to it. A member that is still alive will rejoin. The member's
+  sessions end and their locks are released. A server loses its vote only if the
+  others keep a quorum.
 
       $ rollcall force-leave web-7`,
   flags: [

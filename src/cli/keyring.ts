@@ -37,7 +37,8 @@ Usage: rollcall keyring [options]
   Manages the gossip encryption keys for the LAN and WAN pools through a server.
   To rotate a cluster's key, install the new key, make it the primary with -use,
   then remove the old one. Check that each step succeeded on all members before
-  you move on.
+  you move on. Run -list before -use or -remove, because neither checks that all
+  members have the new key.
 
       $ rollcall keyring -list
       $ rollcall keyring -install=$(rollcall keygen)`,

@@ -11,7 +11,8 @@ Usage: rollcall leave [options]
 
   Gracefully removes the agent from its cluster and shuts it down. The other
   members mark it as left rather than failed, and its services are removed from
-  the catalog.`,
+  the catalog. Its sessions end and their locks are released. A server leaves
+  only if the others keep a quorum.`,
   flags: clientFlags,
   async run(context) {
     const { args, stdout, stderr } = context;

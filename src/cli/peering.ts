@@ -42,7 +42,8 @@ export const peeringGenerateToken: Command = {
 Usage: rollcall peering generate-token [options] -name=<peer>
 
   Creates a peering and prints a token that the other cluster uses to establish
-  it. The token contains a secret and can only be used once.
+  it. The token contains a secret and can only be used once. It replaces an
+  unused token for the same name.
 
       $ rollcall peering generate-token -name=west`,
   flags: [
@@ -78,7 +79,8 @@ export const peeringEstablish: Command = {
 Usage: rollcall peering establish [options] -name=<peer> -peering-token=<token>
 
   Establishes a peering with the cluster that generated the token. This
-  cluster's servers dial the peer's servers.
+  cluster's servers dial the peer's servers. If a peering with this name exists,
+  its addresses and secret are replaced.
 
       $ rollcall peering establish -name=east -peering-token="$TOKEN"`,
   flags: [
@@ -215,7 +217,7 @@ export const peeringDelete: Command = {
 Usage: rollcall peering delete [options] -name=<peer>
 
   Deletes a peering. Both clusters then delete the services they imported from
-  each other.`,
+  each other. To reconnect, you need a new peering token.`,
   flags: [...COMMON_FLAGS, NAME],
   async run(context) {
     const name = requireFlag(context, "name");

@@ -30,8 +30,8 @@ export const login: Command = {
 Usage: rollcall login [options]
 
   Logs in through an auth method, exchanging your credentials for an ACL token,
-  and writes the token's secret to a file. Use "rollcall logout" to delete the
-  token.
+  and writes the token's secret to a file, replacing any existing one. Use
+  "rollcall logout" to delete the token.
 
       $ rollcall login -method=minikube -token-sink-file=token.txt \\
           -bearer-token-file=/run/secrets/kubernetes.io/serviceaccount/token

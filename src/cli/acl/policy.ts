@@ -204,7 +204,8 @@ export const aclPolicyDelete = createDeleteCommand(policyKind, {
 Usage: rollcall acl policy delete [options]
 
   Deletes a policy. Tokens and roles that use it lose the permissions it
-  granted.
+  granted. If you pass both -id and -name, the name is ignored. Built-in
+  policies can't be deleted.
 
       $ rollcall acl policy delete -name=web`,
   flags: [idFlag, nameFlag],

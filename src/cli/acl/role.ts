@@ -140,7 +140,8 @@ export const aclRoleDelete = createDeleteCommand(roleKind, {
   usage: `
 Usage: rollcall acl role delete [options]
 
-  Deletes a role. Tokens that use it lose the permissions it granted.
+  Deletes a role. Tokens that use it lose the permissions it granted. If you
+  pass both -id and -name, the name is ignored.
 
       $ rollcall acl role delete -name=crawler`,
   flags: [idFlag, nameFlag],

@@ -28,8 +28,9 @@ export const aclSetAgentToken: Command = {
 Usage: rollcall acl set-agent-token [options] TYPE TOKEN
 
   Sets one of the agent's own tokens. Unless enable_token_persistence is set,
-  the agent reverts to its configured token when it restarts. TOKEN can be
-  @file, or - for standard input. TYPE is one of:
+  the agent reverts to its configured token when it restarts. The command
+  doesn't check that the token exists. TOKEN can be @file, or - for standard
+  input. TYPE is one of:
 
       default        for requests without a token, and as the fallback
       agent          to register the node and its coordinates

@@ -330,6 +330,7 @@ export const aclTokenDelete = createDeleteCommand(tokenKind, {
   usage: `
 Usage: rollcall acl token delete -accessor-id ID [options]
 
-  Deletes a token. Any later request that uses it is rejected.`,
+  Deletes a token. Any later request that uses it is rejected. You can't delete
+  the anonymous token, or the token that makes the request.`,
   flags: idFlags,
 });

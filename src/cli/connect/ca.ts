@@ -43,7 +43,8 @@ Usage: rollcall connect ca set-config -config-file=<path> [options]
 
   Replaces the certificate authority (CA) configuration. Changing the key or
   provider rotates the root certificate. Services start trusting the new root
-  before the old one is removed.
+  before the old one is removed. If the file has a ModifyIndex, it must be
+  current. Remove that field to skip that check.
 
       $ rollcall connect ca get-config > ca.json
       $ rollcall connect ca set-config -config-file=ca.json`,

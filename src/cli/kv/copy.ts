@@ -24,7 +24,8 @@ export const kvCp: Command = {
 Usage: rollcall kv cp [options] SOURCE TARGET
 
   Copies a key with its flags and expiry time, but not its lock. If a target key
-  exists with other content, nothing is copied unless you pass -force.
+  exists with other content, nothing is copied unless you pass -force. With
+  -recurse, neither prefix may contain the other.
 
       $ rollcall kv cp config/app config/app.old
 
@@ -42,7 +43,8 @@ Usage: rollcall kv mv [options] SOURCE TARGET
 
   Renames a key, keeping its flags and expiry time. A key is only deleted once
   it exists under its new name. Locked keys can't be moved. If a target key
-  exists with other content, nothing is moved unless you pass -force.
+  exists with other content, nothing is moved unless you pass -force. With
+  -recurse, neither prefix may contain the other.
 
       $ rollcall kv mv config/app config/application
 

@@ -15,7 +15,8 @@ Usage: rollcall kv delete [options] KEY_OR_PREFIX
       $ rollcall kv delete config/redis/maxconns
 
   Delete all keys that begin with a prefix. Note that "app" also matches
-  "apple", while "app/" doesn't. A leading slash is ignored.
+  "apple", while "app/" doesn't. A leading slash is ignored. An empty prefix
+  deletes all keys.
 
       $ rollcall kv delete -recurse app/`,
   flags: [

@@ -52,7 +52,7 @@ Usage: rollcall kv import [DATA]
   Imports the output of "rollcall kv export", in order. The import stops at the
   first error and doesn't roll back earlier entries. Keys that aren't in DATA
   are left unchanged. Expiring keys keep their expiry time, and are skipped if
-  it has passed.
+  it has passed. Imported keys overwrite existing ones.
 
       $ rollcall kv import @app.json
       $ rollcall kv export app/ | rollcall kv import -http-addr=10.0.0.9:8500 -`,

@@ -62,7 +62,8 @@ Usage: rollcall operator raft remove-peer [options]
 
   Removes a server from the Raft configuration. Use this only for a failed
   server that is no longer a member of the cluster. If it's still a member, use
-  "rollcall force-leave".
+  "rollcall force-leave". The other servers must keep a quorum. If quorum is
+  already lost, use "rollcall recover".
 
       $ rollcall operator raft remove-peer -id=<node id>`,
   flags: [

@@ -33,7 +33,7 @@ Usage: rollcall secure add-client [options] NAME [DIRECTORY]
   gets its own TLS key and a token with write access to only the named node.
   Both are saved in nodes/NAME, or in dc2-nodes/NAME for an additional
   datacenter such as dc2. Run the command again to finish after an interruption,
-  or to change the SSH destination.
+  or to change the SSH destination. It refuses a name that another agent uses.
 
   If the cluster exists, the command creates the token, which requires
   acl:write. It doesn't need the CA files. Unless CONSUL_HTTP_ADDR is set, it

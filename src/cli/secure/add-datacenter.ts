@@ -49,7 +49,8 @@ Usage: rollcall secure add-datacenter [options] NAME SERVER-ADDRESS...
   first datacenter becomes the primary. The command generates configuration and
   certificates for the new servers. The next "rollcall secure push" or "rollcall
   secure create-tokens" creates the datacenter. If the command is interrupted,
-  run it again with the same arguments.
+  run it again with the same arguments. It refuses a name or an address that
+  other servers use.
 
   Requires the CA files. If the cluster exists, the command creates the new
   servers' tokens. Unless CONSUL_HTTP_ADDR is set, it connects using the

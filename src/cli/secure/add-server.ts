@@ -47,7 +47,7 @@ Usage: rollcall secure add-server [options] ADDRESS... [DIRECTORY]
   own certificate and tokens, and takes its other settings from the first server
   in its datacenter. The join addresses of all agents are updated. Run the
   command again to finish after an interruption, or to change a server's SSH
-  destination.
+  destination. It refuses an address that another agent uses.
 
   Requires the CA files. If the cluster exists, the command creates the servers'
   tokens. Unless CONSUL_HTTP_ADDR is set, it connects using the settings in

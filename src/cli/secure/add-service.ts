@@ -29,7 +29,9 @@ Usage: rollcall secure add-service NAME [options]
   Creates a policy and a token for a service, and writes the token's secret to
   NAME.token. The token can register the service and its sidecar, read its
   settings, and look up other services and prepared queries. It can't write keys
-  unless you pass -lock. Requires acl:write.
+  unless you pass -lock. Requires acl:write. The command refuses to replace a
+  token file that it didn't create, or rules that someone has edited. Use
+  -output or "rollcall acl policy update" instead.
 
       $ rollcall secure add-service orders -config=config/orders/
 

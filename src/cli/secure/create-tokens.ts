@@ -13,7 +13,8 @@ Usage: rollcall secure create-tokens [options] [NAME...]
 
   Creates the cluster and the tokens in the directory created by "rollcall
   secure init". Run it after you first start a datacenter's servers, and after
-  any restore. It's safe to rerun, and never creates a cluster a second time.
+  any restore. It's safe to rerun, and never creates a cluster a second time. It
+  refuses to run if your shell has loaded another cluster's environment.sh.
 
   The command deletes the tokens of removed names and old management tokens, and
   creates the tokens that are new or newer than a restored backup. Any other

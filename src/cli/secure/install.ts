@@ -32,7 +32,8 @@ Usage: rollcall secure install [options]
   The command deletes the files that it installed earlier and that the machine
   no longer needs, and keeps all others. It refuses to overwrite another agent's
   files. It requires -force to overwrite a file that was edited on the machine,
-  or files from another cluster or machine. It doesn't start or reload the agent.
+  or files from another cluster or machine. It doesn't start or reload the
+  agent. To replace another agent, delete its agent.hcl and node.hcl first.
 
       $ rollcall secure export server-1 | ssh 10.0.0.1 rollcall secure install`,
   flags: [

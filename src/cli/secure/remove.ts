@@ -39,7 +39,9 @@ Usage: rollcall secure remove [options] NAME...
   tokens, and revokes every key they've ever had. Agents reject those keys after
   the next "rollcall secure push". A server first leaves the cluster and is
   stopped over SSH, unless that would cost the quorum. You can also remove a
-  server that is dead. If the command is interrupted, run it again.
+  server that is dead. If the command is interrupted, run it again. You can't
+  remove the operator, the holder of the token in use, or a datacenter's last
+  server.
 
       $ rollcall secure remove server-3 app-1 alice
       $ rollcall secure push

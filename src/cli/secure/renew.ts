@@ -30,7 +30,8 @@ Usage: rollcall secure renew [options] [DIRECTORY]
   Issues new keys and certificates for every machine and person in the directory
   created by "rollcall secure init", with the same names and addresses. You only
   need to renew certificates that expire before their CA. The old ones remain
-  valid until they expire. Agents load the new ones without a restart.
+  valid until they expire. Agents load the new ones without a restart. If the CA
+  has expired, use "rollcall secure rotate-ca".
 
       $ rollcall secure renew -authority=/media/usb/authority
       $ rollcall secure push

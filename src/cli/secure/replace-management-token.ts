@@ -37,7 +37,8 @@ Usage: rollcall secure replace-management-token [options]
   Rotates the management token. The command creates a token with all
   permissions, writes its secret to operator/environment.sh and the servers'
   files in the directory created by "rollcall secure init", and then deletes the
-  old token. If it's interrupted, run it again.
+  old token. If it's interrupted, run it again. It refuses to run if your shell
+  has loaded another cluster's environment.sh.
 
   Afterward, install the files on the servers. Otherwise, servers that lose
   their data will accept the old token again.

@@ -37,7 +37,8 @@ Usage: rollcall services register [options] [FILE...]
 
   Registers services with the local agent. Pass configuration files (HCL or
   JSON) or directories, or define a single service with flags. Services stay
-  registered until you run "rollcall services deregister".
+  registered until you run "rollcall services deregister". A service with the
+  same ID is replaced.
 
       $ rollcall services register web.json db.hcl
       $ rollcall services register -name=web -port=80 -check=/health

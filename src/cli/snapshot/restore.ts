@@ -14,7 +14,8 @@ Usage: rollcall snapshot restore [options] FILE
   Restores a snapshot, replacing the servers' state. The snapshot can come from
   another cluster or from Consul, and the Raft configuration stays the same. If
   the leader fails before the command finishes, run it again. Agents re-register
-  their services within two minutes.
+  their services within two minutes. Only an earlier snapshot can undo a
+  restore, so save one first.
 
       $ rollcall snapshot restore backup.snap`,
   flags: [...clientFlags, ...serverFlags],

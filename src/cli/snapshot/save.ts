@@ -17,7 +17,7 @@ Usage: rollcall snapshot save [options] FILE
 
   Saves a consistent snapshot of the servers' state. The file is written after
   the checksums have been verified. If there is no leader, use "-stale" to save
-  the state from any server.
+  the state from any server. An existing FILE is overwritten.
 
       $ rollcall snapshot save backup.snap`,
   flags: [

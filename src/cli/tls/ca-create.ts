@@ -13,7 +13,7 @@ Usage: rollcall tls ca create [options]
 
   Creates a certificate authority (CA), consisting of a certificate that all
   agents need and a private key. The key can sign server certificates, so don't
-  copy it to machines that run agents.
+  copy it to machines that run agents. Existing files are never overwritten.
 
       $ rollcall tls ca create
       ==> Saved consul-agent-ca.pem

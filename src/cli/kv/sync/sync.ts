@@ -47,7 +47,8 @@ Usage: rollcall kv sync [options] DIRECTORY PREFIX
   Syncs each file in DIRECTORY to the key with the same path under PREFIX,
   ignoring names that begin with a dot. The command checks JSON and YAML syntax,
   prints a plan, asks for confirmation and applies all changes in one
-  transaction. It fails if another client changes the keys in the meantime.
+  transaction. It fails if another client changes the keys in the meantime. It
+  refuses to change locked keys, or to prune without a PREFIX.
 
       + key   is created
       ~ key   is changed

@@ -31,11 +31,10 @@ const pages = [
 const PROGRAMS_OF: Readonly<Record<string, readonly string[]>> = {
   "examples/README.md": ["haproxy", "prometheus"],
   "docs/services/deploy.md": ["python3"],
-  "docs/services/local-ports.md": ["python3"],
-  "docs/services/own-machine.md": ["python3"],
+  "docs/services/calling.md": ["python3"],
   "docs/services/nginx.md": ["nginx", "consul-template", "python3"],
   "docs/services/caddy.md": ["caddy", "python3"],
-  "docs/services/canary.md": ["python3"],
+  "docs/services/releases.md": ["python3"],
   "docs/mesh/envoy.md": ["envoy"],
   "docs/mesh/api-gateway.md": ["envoy"],
   "docs/mesh/routing.md": ["envoy"],
@@ -49,8 +48,6 @@ const GUIDES = [
   "services/health-checks",
   "services/dns",
   "services/http",
-  "services/watching",
-  "kv/sessions",
   "kv/locks",
   "kv/settings-in-git",
   "operate/backups",
@@ -64,9 +61,9 @@ const FIRST_PAGES = ["README.md", "docs/get-started/getting-started.md"];
 /** The other tutorials for one machine. Like the first pages, they must also work on a Mac. */
 const TUTORIALS = `
   get-started/demo services/register services/health-checks services/dns services/http
-  services/prepared-queries services/external-nodes services/watching kv/keys kv/sessions kv/locks
+  services/prepared-queries services/external-nodes kv/keys kv/locks
   kv/settings-in-git datacenters/federation datacenters/peering security/access-control mesh/service-mesh
-  operate/health operate/history operate/status operate/usage`
+  operate/history operate/status operate/usage`
   .trim()
   .split(/\s+/)
   .map((name) => `docs/${name}.md`);

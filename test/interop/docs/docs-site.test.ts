@@ -37,12 +37,12 @@ const SEARCHES: Readonly<Record<string, string>> = {
   failover: "services/prepared-queries",
   "key value": "kv/keys",
   transaction: "kv/keys",
-  "leader election": "kv/sessions",
+  "leader election": "kv/locks",
   "multiple datacenters": "datacenters/federation",
   "acl policy": "security/acl-rules",
   tls: "security/encryption",
   canary: "mesh/routing",
-  "spring boot": "develop/spring",
+  "spring boot": "develop/clients",
   kubernetes: "deploy/kubernetes",
   backup: "operate/backups",
   upgrade: "deploy/upgrading",
@@ -193,7 +193,7 @@ test.for([
     for (const route of [
       "index",
       "get-started/concepts",
-      "develop/spring",
+      "develop/clients",
       "reference/configuration",
       "services/register",
     ]) {

@@ -5,7 +5,7 @@ import { readGuide } from "./read-guide.ts";
 
 /** Stands for the rules of a command that needs the management token. */
 export const ALL_RULES = "all";
-const WITHOUT_NAMES = new Set(["acl", "keyring", "mesh", "operator"]);
+const WITHOUT_NAMES = new Set(["acl", "keyring", "mesh", "operator", "peering"]);
 const SLOT = "acl.tokens.";
 
 /** The code spans in both cells of each row. */

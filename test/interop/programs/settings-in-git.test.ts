@@ -4,10 +4,10 @@
  *
  * @module-tag nightly
  */
-import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { cpSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
-import { blocksOf, parsePage } from "../docs/page-blocks.ts";
+import { blocksOf } from "../docs/page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "../docs/page-shell.ts";
 import { readGuide } from "../docs/read-guide.ts";
 import { prepare } from "../docs/secure-guide.ts";
@@ -23,11 +23,8 @@ const JAVA_OPTIONS = "export JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+Use
 /** Builds the project of the guide to Spring, and returns its directory `target`. */
 async function buildGreeter(): Promise<string> {
   const directory = createDirectory();
-  for (const block of parsePage(readGuide("develop/spring", "Create the project"))) {
-    if (block.kind !== "file") continue;
-    mkdirSync(dirname(join(directory, block.name)), { recursive: true });
-    writeFileSync(join(directory, block.name), block.text);
-  }
+  const example = new URL("../../../examples/clients/spring", import.meta.url);
+  cpSync(example, directory, { recursive: true });
 
   const script = `cd '${directory}'; ${JAVA_OPTIONS}; mvn --batch-mode --quiet package`;
   const { code, stdout } = await run(["bash", "-e", "-c", script]);

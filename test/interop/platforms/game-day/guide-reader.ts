@@ -1,21 +1,14 @@
-/** Follows guides on the shop's cluster, each command with only the token that its guide names. */
+/** Follows guides on the shop's cluster, each command with only the permissions that it needs. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { blocksOf, outputMatches, type Block } from "../../docs/page-blocks.ts";
+import { ALL_RULES, rulesFor } from "../../docs/permissions.ts";
 import { readGuide } from "../../docs/read-guide.ts";
-import { parseTokenTable } from "../../docs/secure-guide.ts";
 import { eventually } from "../../harness/index.ts";
 import type { ShopCluster } from "./shop-cluster.ts";
 
 type Command = Extract<Block, { kind: "command" }>;
-
-/** A row of the table "Token for | Needs". */
-interface GuideToken {
-  /** Parts of the commands that get this token. */
-  readonly uses: readonly string[];
-  readonly secret: string;
-}
 
 /** Only these commands are repeated, because an app needs time to start. */
 const READ = /^rollcall health /;
@@ -23,37 +16,23 @@ const READ = /^rollcall health /;
 export class GuideReader {
   readonly text: string;
   readonly #cluster: ShopCluster;
-  readonly #tokens: readonly GuideToken[];
   readonly #commands: Command[];
 
-  private constructor(cluster: ShopCluster, text: string, tokens: readonly GuideToken[]) {
+  /**
+   * Creates the files of a page, such as `docs/services/deploy.md`.
+   *
+   * @param heading selects one section of the page
+   */
+  constructor(cluster: ShopCluster, page: string, heading?: string) {
+    const text = readGuide(`../${page.replace(/\.md$/, "")}`, heading);
     this.text = text;
     this.#cluster = cluster;
-    this.#tokens = tokens;
     this.#commands = blocksOf(text.replaceAll(/```ini\n.*?```/gs, "")).flatMap((block) => {
       if (block.kind === "file") {
         writeFileSync(join(cluster.machines.box.home, block.name), block.text);
       }
       return block.kind === "command" ? [block] : [];
     });
-  }
-
-  /**
-   * Creates the tokens and the files of a page, such as `docs/services/deploy.md`.
-   *
-   * @param heading selects one section of the page
-   */
-  static async open(cluster: ShopCluster, page: string, heading?: string): Promise<GuideReader> {
-    const text = readGuide(`../${page.replace(/\.md$/, "")}`, heading);
-    const tokens: GuideToken[] = [];
-    for (const [uses = [], rules = []] of parseTokenTable(text)) {
-      const name = [page, heading, tokens.length].join("-").replaceAll(/\W/g, "-");
-      const secret = await cluster.operate(`
-        rollcall acl policy create -name=${name} -rules='${rules.join("\n")}' >/dev/null
-        rollcall acl token create -policy-name=${name} -format=json | jq -r .SecretID`);
-      tokens.push({ uses, secret });
-    }
-    return new GuideReader(cluster, text, tokens);
   }
 
   /**
@@ -76,10 +55,21 @@ export class GuideReader {
     for (const command of this.#commands.splice(0)) await this.#run(command, 0);
   }
 
+  /** Returns the lines that replace the operator's token with one for this command. */
+  async #selectToken(command: string): Promise<string> {
+    const rules = rulesFor(command, []);
+    if (rules === ALL_RULES) return "";
+    const name = `guide-${crypto.randomUUID()}`;
+    const create = `
+      rollcall acl policy create -name=${name} -rules='${rules}' >/dev/null
+      rollcall acl token create -policy-name=${name} -format=json | jq -r .SecretID`;
+    const secret = rules === "" ? "" : await this.#cluster.operate(create);
+    return `unset CONSUL_HTTP_TOKEN_FILE; export CONSUL_HTTP_TOKEN=${secret}`;
+  }
+
   async #run({ command, output, order }: Command, exitCode: number): Promise<string> {
-    const token = this.#tokens.find(({ uses }) => uses.some((use) => command.includes(use)));
     const script = `exec 2>&1; . secure/operator/environment.sh
-      unset CONSUL_HTTP_TOKEN_FILE; export CONSUL_HTTP_TOKEN=${token?.secret ?? ""}
+      ${await this.#selectToken(command)}
       ${command}`;
     const run = () => this.#cluster.machines.box.run(script);
     const isAsShown = ({ stdout }: { stdout: string }) =>

@@ -31,7 +31,7 @@ beforeAll(async () => {
 }, SETUP_TIMEOUT_MS);
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-const open = (page: string, heading?: string) => GuideReader.open(cluster, page, heading);
+const open = (page: string, heading?: string) => new GuideReader(cluster, page, heading);
 const on = (host: string, script: string) => cluster.machines.output(host, script);
 const sqlOn = (host: string, statement: string) =>
   cluster.machines.box.output(`ssh ${host} sudo -iu postgres psql -qAt shop`, statement);
@@ -82,13 +82,13 @@ async function waitForScheduler(earlier?: string): Promise<string> {
 }
 
 test("a restart of a worker loses no job", async () => {
-  const guide = await open("docs/services/deploy.md", "Run a worker");
+  const guide = open("docs/services/deploy.md", "Run a worker");
   await expectNoFailedOrder(() => guide.finish());
   await cluster.waitUntilHealthy();
 });
 
 test("a scheduler runs on one machine, and moves when its unit stops", async () => {
-  const guide = await open("docs/services/single-instance.md");
+  const guide = open("docs/services/single-instance.md");
   await guide.finish();
   const first = await waitForScheduler();
 
@@ -98,7 +98,7 @@ test("a scheduler runs on one machine, and moves when its unit stops", async () 
 });
 
 test("a release rolls out, and a broken one rolls back, without a failed order", async () => {
-  const guide = await open("docs/services/releases.md", "Roll out a release");
+  const guide = open("docs/services/releases.md", "Roll out a release");
   const unit = readFileSync(`${cluster.machines.box.home}/shop@.service`, "utf8");
   expect(unit).toContain(/```ini\n(.*)/.exec(guide.text)?.[1]);
   await cluster.operate("sed -i 's/100 - DISCOUNT/200/' shop.py");
@@ -114,7 +114,7 @@ test("a release rolls out, and a broken one rolls back, without a failed order",
 });
 
 test("a password rotates without a failed order, and ends up where the guide says", async () => {
-  const guide = await open("docs/services/releases.md", "Rotate a password");
+  const guide = open("docs/services/releases.md", "Rotate a password");
   /** Returns the places of the guide's table that have the password in this file. */
   const findCopies = async (file: string): Promise<string> => {
     const password = await cluster.operate(`cat ${file}`);
@@ -153,7 +153,7 @@ test("a mistyped password stops at the first instance, without a failed order", 
 });
 
 test("an app machine reboots without a failed order, also in maintenance mode", async () => {
-  const guide = await open("docs/services/deploy.md", "Reboot a machine");
+  const guide = open("docs/services/deploy.md", "Reboot a machine");
   const bootAgain = async (): Promise<void> => {
     await cluster.machines.waitUntilOff(FIRST_HOST);
     await cluster.machines.boot(FIRST_HOST);
@@ -174,7 +174,7 @@ test("an app machine reboots without a failed order, also in maintenance mode", 
 });
 
 test("the shop writes only to the primary, and follows it to the promoted standby", async () => {
-  const guide = await open("examples/shop/README.md", "Run a database with a standby");
+  const guide = open("examples/shop/README.md", "Run a database with a standby");
   await on(DATA_HOST, `echo 'host replication postgres ${SECOND_HOST}/32 trust' >>${ACCESS_RULES}`);
   await cluster.sql("SELECT pg_reload_conf()");
   await cluster.operate(`scp ${DATA_HOST}:${ACCESS_RULES} ${SECOND_HOST}:${ACCESS_RULES}`);

@@ -4,8 +4,7 @@
  *     npx node bench/long-run/publish.ts [DIRECTORY] [--dry-run]
  *
  * Unless it is a dry run, it also copies the samples from DIRECTORY into this folder, and generates
- * the results in docs/internals/memory.md and their chart. Without DIRECTORY, it uses the samples
- * in this folder.
+ * the results in README.md and their chart. Without DIRECTORY, it uses the samples in this folder.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,9 +23,8 @@ const run = parseLongRun(samples);
 console.log(longRunText(run));
 
 if (!options["dry-run"]) {
-  const docs = join(import.meta.dirname, "../../docs");
-  const page = join(docs, "internals/memory.md");
+  const page = join(import.meta.dirname, "README.md");
   writeFileSync(join(import.meta.dirname, SAMPLES_FILE), samples);
   writeFileSync(page, withLongRunText(readFileSync(page, "utf8"), run));
-  writeFileSync(join(docs, "drawings/long-run.svg"), longRunChart(run));
+  writeFileSync(join(import.meta.dirname, "chart.svg"), longRunChart(run));
 }

@@ -1,4 +1,4 @@
-/** Generates the results of the long run, as a part of docs/internals/memory.md. */
+/** Generates the results of the long run, as a part of bench/long-run/README.md. */
 import { median } from "../harness/statistics.ts";
 import type { Counts, LongRun, Sample } from "../long-run/samples.ts";
 import { GROWTH_MAX, judge, RATIO_MAX, ROUND_MINUTES, samplesOf } from "../long-run/verdict.ts";

@@ -1,4 +1,4 @@
-/** The verdict of the long run, and its results in the manual. */
+/** The verdict of the long run, and its published results. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import {
@@ -68,9 +68,9 @@ test("reads the samples of a run that was killed within a line", () => {
   expect(parseLongRun('{"speed":1}\n{"minute":1}\n{"min').samples).toEqual([{ minute: 1 }]);
 });
 
-test("the manual shows the stored samples", async () => {
+test("the README shows the stored samples", async () => {
   const run = parseLongRun(read("bench/long-run/samples.jsonl"));
-  const page = withLongRunText(read("docs/internals/memory.md"), run);
-  await expect(page).toMatchFileSnapshot("../../docs/internals/memory.md");
-  await expect(longRunChart(run)).toMatchFileSnapshot("../../docs/drawings/long-run.svg");
+  const page = withLongRunText(read("bench/long-run/README.md"), run);
+  await expect(page).toMatchFileSnapshot("../../bench/long-run/README.md");
+  await expect(longRunChart(run)).toMatchFileSnapshot("../../bench/long-run/chart.svg");
 });

@@ -1,7 +1,7 @@
 /**
  * Makes the memory of caches follow the live data. A limit in bytes alone would let a cache fill
  * with entries for deleted records, so each cache also drops regularly what nobody needs any more.
- * docs/internals/memory.md lists the caches.
+ * A sweep keeps anything that the agent would need during an outage.
  */
 import type { Steps } from "../collections/index.ts";
 import { messageOf } from "../errors/index.ts";

@@ -20,7 +20,9 @@ const FILES = [
 test("sets the version everywhere, but not that of another package", () => {
   const cwd = mkdtempSync(join(tmpdir(), "rollcall-version-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  for (const file of [...FILES, "package-lock.json"]) cpSync(join(ROOT, file), join(cwd, file));
+  for (const file of [...FILES, "package-lock.json", "SECURITY.md"]) {
+    cpSync(join(ROOT, file), join(cwd, file));
+  }
   const read = (file: string, folder = cwd) => readFileSync(join(folder, file), "utf8");
   const changedPackages = (): string[] => {
     const [before, after] = [ROOT, cwd].map(
@@ -34,4 +36,11 @@ test("sets the version everywhere, but not that of another package", () => {
   for (const file of FILES) expect(read(file), file).toContain("98.7.6");
   expect(read("docs/deploy/installing.md")).not.toContain(`v${VERSION}`);
   expect(changedPackages()).toEqual(["", "client", "ui"]);
+  expect(read("SECURITY.md")).toContain("the latest 98.x release");
+});
+
+test("SECURITY.md supports the current major version", () => {
+  const [major] = VERSION.split(".");
+  const page = readFileSync(join(ROOT, "SECURITY.md"), "utf8");
+  expect(page).toContain(`the latest ${major}.x release`);
 });

@@ -1,7 +1,8 @@
 /**
- * Sets Rollcall's version in the code, the packages, the Helm chart, the examples and the docs.
+ * Sets Rollcall's version in the code, the packages, the Helm chart, the examples and the docs, and
+ * the supported major version in SECURITY.md.
  *
- *     npm run set-version 2.0.0
+ *     npm run set-version MAJOR.MINOR.PATCH
  */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { VERSION } from "../../src/model/version.ts";
@@ -26,14 +27,18 @@ if (!/^\d+\.\d+\.\d+$/.test(version)) {
   process.exit(2);
 }
 
+/** Rewrites a file and prints its name, unless the replacement changes nothing. */
+function replaceIn(file: string, place: RegExp, replacement: string): void {
+  const text = readFileSync(file, "utf8");
+  const changed = text.replace(place, replacement);
+  if (changed === text) return;
+
+  writeFileSync(file, changed);
+  console.log(file);
+}
+
 for (const [files, before] of PLACES) {
   const place = new RegExp(`(?<=${before.source})${VERSION.replaceAll(".", "\\.")}(?!\\d)`, "gm");
-  for (const file of globSync(files, { cwd: "." })) {
-    const text = readFileSync(file, "utf8");
-    const changed = text.replace(place, version);
-    if (changed === text) continue;
-
-    writeFileSync(file, changed);
-    console.log(file);
-  }
+  for (const file of globSync(files, { cwd: "." })) replaceIn(file, place, version);
 }
+replaceIn("SECURITY.md", /(?<=the latest )\d+\.x/, version.replace(/\..*/, ".x"));

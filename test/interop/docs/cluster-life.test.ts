@@ -2,7 +2,7 @@
  * Follows the guides in sequence without `secure push`, with eight machines in separate network
  * namespaces: creates a cluster, adds a client and a datacenter, replaces the management token,
  * loses all servers of `dc1`, and restores them. namespace-machines.sh provides the machines. The
- * guides are docs/get-started/secure-cluster.md, docs/datacenters/federation.md and docs/runbooks.
+ * guides are docs/reference/push.md, docs/datacenters/federation.md and docs/runbooks.
  *
  * @module-tag nightly
  */
@@ -18,7 +18,7 @@ const follow = (page: string, heading: string): readonly Block[] =>
   blocksOf(readGuide(page, heading));
 
 const GUIDES = {
-  create: follow("get-started/secure-cluster", "Install without SSH"),
+  create: follow("reference/push", "Install without SSH"),
   addDatacenter: [
     ...ADD_DATACENTER,
     prepare("rollcall secure add-client -datacenter=dc2 app-2"),

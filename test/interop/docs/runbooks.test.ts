@@ -17,7 +17,7 @@ const FOLDER = new URL("../../../docs/runbooks/", import.meta.url);
 
 /** The pages of a row share one cluster. */
 const CLUSTERS: readonly (readonly string[])[] = [
-  ["replace-agent-ca", "gossip-key", "servers"],
+  ["renew-certificates", "servers"],
   [
     "server-conditions",
     "different-data",
@@ -31,11 +31,11 @@ const CLUSTERS: readonly (readonly string[])[] = [
   ["hidden-failures_before"],
   ["hidden-failures_after"],
   ["tokens"],
-  ["renew-certificates", "failed-backups", "replace-mesh-ca", "restore", "old-answers"],
+  ["failed-backups", "replace-mesh-ca", "restore", "old-answers"],
 ];
 /** Pages that promise that no request fails, with the agent that gets requests meanwhile. */
 const WITHOUT_OUTAGE: Readonly<Record<string, string>> = {
-  "gossip-key": "10.0.0.1",
+  "renew-certificates": "10.0.0.1",
 };
 
 /** Only shortens waits. */
@@ -82,12 +82,11 @@ const withoutPush = (markdown: string, command = RELOAD_SERVERS): string =>
 
 function read(page: string): string {
   const markdown = readFileSync(new URL(fileOf(page), FOLDER), "utf8");
-  const text = withoutPush(markdown, page === "gossip-key" ? RELOAD_ALL : RELOAD_SERVERS);
+  const text = withoutPush(markdown, page === "renew-certificates" ? RELOAD_ALL : RELOAD_SERVERS);
   if (!page.includes("_")) return text;
-  const [before, after] = text.split(SPLIT_AT);
+  const [before = "", after] = text.split(SPLIT_AT);
   if (after === undefined) throw new Error(`${fileOf(page)} has no heading "${SPLIT_AT}"`);
-  const permissions = after.slice(after.indexOf("## Permissions"));
-  return page.endsWith("_before") ? `${before}${permissions}` : after;
+  return page.endsWith("_before") ? before : after;
 }
 
 /** Returns the commands of a page, each after one that selects its token. */
@@ -133,9 +132,7 @@ function withRequests(page: string): readonly Block[] {
 }
 
 test("each runbook runs on a cluster", () => {
-  // test/interop/platforms/docker-cluster.test.ts runs the page for containers, and
-  // ../platforms/kubernetes.test.ts that for the Helm chart.
-  const pages = ["README", "containers", "kubernetes", ...CLUSTERS.flat()].map(fileOf);
+  const pages = ["README", ...CLUSTERS.flat()].map(fileOf);
   expect(readdirSync(FOLDER).toSorted()).toEqual([...new Set(pages)].toSorted());
 });
 

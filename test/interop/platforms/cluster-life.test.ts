@@ -205,7 +205,8 @@ test("a client and a colleague are removed with a command and a push, and then r
 test("a new CA takes three steps, each followed by a push, and no restart", async () => {
   await operator.output(`scp -r ${CLIENTS[0]}:/etc/rollcall.d/tls old-tls`);
   await unnoticed(async () => {
-    const [steps = ""] = readGuide("runbooks/replace-agent-ca").split(/^## Without/m);
+    const guide = readGuide("runbooks/renew-certificates", "Rotate the agent CA");
+    const [steps = ""] = guide.split("### Without push");
     expect(await followText(steps)).toBe(3 * 2);
   });
 

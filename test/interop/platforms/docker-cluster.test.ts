@@ -1,37 +1,32 @@
 /**
- * The life of a secure cluster on Docker, by the commands of docs/deploy/image.md and
- * docs/runbooks/containers.md.
+ * The life of a secure cluster on Docker, by the commands of docs/deploy/image.md, and of the
+ * sections for Docker in docs/deploy/upgrading.md and docs/runbooks.
  *
  * @module-tag nightly
  */
-import { readdirSync, readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { test } from "vitest";
+import { PREVIOUS_RELEASE } from "../cluster/previous-release.ts";
 import { blocksOf, type Block } from "../docs/page-blocks.ts";
 import { PageShell } from "../docs/page-shell.ts";
+import { readGuide, readPreviousBlocks } from "../docs/read-guide.ts";
 import { prepare } from "../docs/secure-guide.ts";
 import { buildPreviousFiles } from "../packaging/release-files.ts";
 import { dockerTags, IMAGE, startDocker } from "./docker.ts";
 
-const DOCS = new URL("../../../docs/", import.meta.url);
-const RUNBOOK = "runbooks/containers.md";
+const GUIDE = "deploy/image";
 
-const read = (page: string): string => readFileSync(new URL(page, DOCS), "utf8");
-
-/**
- * Returns the commands below a heading.
- *
- * @param edit changes the text of the section first
- */
-function sectionOf(page: string, heading: string, edit = (text: string) => text): readonly Block[] {
-  const section = read(page)
-    .split(/^## /m)
-    .find((text) => text.startsWith(`${heading}\n`));
+/** Returns the commands below a heading. The next heading of any level ends the section. */
+function follow(page: string, heading = "In Docker"): readonly Block[] {
+  const sections = readGuide(page).split(/^#+ /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`));
   if (section === undefined) throw new Error(`${page} has no section "${heading}"`);
-  return blocksOf(edit(section));
+  return blocksOf(section);
 }
 
-/** Adapts the installation guide to the image of the previous release, and to what it prints. */
-const forPreviousRelease = (guide: string): string => guide.replaceAll(IMAGE, "rollcall:previous");
+const replaceIn = (blocks: readonly Block[], text: string, by: string): readonly Block[] =>
+  blocks.map((block) =>
+    block.kind === "command" ? { ...block, command: block.command.replaceAll(text, by) } : block,
+  );
 
 const prints = (command: string, output: string): Block => {
   return { kind: "command", command, output, until: "output matches", order: "same" };
@@ -66,24 +61,64 @@ const SERVERS_HAVE_NEW_CERTIFICATES = [1, 2, 4].map((n) =>
 
 const tags = [...dockerTags("docker-26"), "openssl"];
 
-test("the page for containers names each other runbook", () => {
-  const platformPages = new Set(["containers.md", "kubernetes.md"]);
-  const others = readdirSync(new URL("runbooks", DOCS)).filter((name) => !platformPages.has(name));
-  expect(others.filter((name) => !read(RUNBOOK).includes(`](${name}`))).toEqual([]);
-});
-
-test.concurrent("a new cluster refuses requests without credentials", { tags }, async () => {
-  await using box = await startDocker("docker-26");
-  using shell = new PageShell(box.command([]));
-  await shell.runBlocks([
-    ...sectionOf("deploy/image.md", "Start a secure cluster"),
-    prepare("! curl -k https://10.0.0.1:8501/v1/status/leader && ! curl 10.0.0.1:8500"),
-    prints("docker exec app-1 consul kv put a b 2>&1 | grep -o 403", "403"),
-  ]);
-});
+/** Defines the functions of the runbooks, and starts the writer. */
+const CONNECT_AND_WRITE = [
+  ...follow("runbooks/README", "Connect"),
+  ...follow(GUIDE, "Runbooks for Docker"),
+  prepare("bash writer.sh >/dev/null 2>&1 &"),
+  ...WRITES_CONTINUE,
+];
 
 test.concurrent(
-  "a cluster of the previous release is upgraded, repaired, restored and removed, and loses no write",
+  "a new cluster requires credentials, is repaired, restored and removed, and loses no write",
+  { tags },
+  async () => {
+    await using box = await startDocker("docker-26");
+    using shell = new PageShell(box.command([]));
+    shell.write("writer.sh", WRITER);
+    const install = follow(GUIDE, "Start a secure cluster");
+    const [copyBackups, ...restore] = follow("runbooks/restore");
+    await shell.runBlocks([
+      ...install,
+      prints("rollcall members | grep -c alive", "4"),
+      prepare("! curl -k https://10.0.0.1:8501/v1/status/leader && ! curl 10.0.0.1:8500"),
+      prints("docker exec app-1 consul kv put a b 2>&1 | grep -o 403", "403"),
+      ...CONNECT_AND_WRITE,
+      prepare("api acl/tokens | grep -w server-3"),
+      ...follow("runbooks/servers"),
+      prints(
+        "rollcall operator raft list-peers | awk '$5 == \"true\" { print $1 }' | sort | xargs",
+        "server-1 server-2 server-4",
+      ),
+      prepare("api acl/tokens >tokens && grep -w server-4 tokens && ! grep -w server-3 tokens"),
+      prepare("docker logs server-1 2>&1 | grep -i reload"),
+      ...follow("runbooks/renew-certificates"),
+      ...SERVERS_HAVE_NEW_CERTIFICATES,
+      ...WRITES_CONTINUE,
+      // A recovery can lose the writes that the remaining server lacks.
+      prepare("touch stop-writer; test -e writer-stopped && rollcall operator verify"),
+      NO_WRITE_IS_LOST,
+      ...follow("runbooks/loss-of-quorum"),
+      NO_WRITE_IS_LOST,
+      // The first backup of server-1 is from before the writes.
+      prepare("docker exec server-4 ls /consul/data/backups | grep 'snap.age$'"),
+      copyBackups!,
+      prepare("rollcall snapshot save latest.snap"),
+      ...restore,
+      prints("rollcall snapshot restore latest.snap", "Restored snapshot"),
+      NO_WRITE_IS_LOST,
+      ...install.slice(-1),
+      // The client agent can answer DNS from its cache, so this asks the servers.
+      prints("api 'health/service/web?passing' | jq -r '.[].Node.Node'", "app-1"),
+      prepare("docker rm -f -v web"),
+      ...replaceIn(follow(GUIDE, "Uninstall"), "server-3", "server-4"),
+      prints("docker ps --all --quiet; docker volume ls --quiet", ""),
+    ]);
+  },
+);
+
+test.concurrent(
+  "a cluster of the previous release is upgraded, and loses no write",
   { tags: [...tags, "previous-release"] },
   async () => {
     const previous = await buildPreviousFiles();
@@ -91,39 +126,22 @@ test.concurrent(
     await box.output(`docker load --input ${previous.imageArchive}`);
     using shell = new PageShell(box.command([]));
     shell.write("writer.sh", WRITER);
-    const runbook = (heading: string): readonly Block[] => sectionOf(RUNBOOK, heading);
-    const install = sectionOf("deploy/image.md", "Start a secure cluster", forPreviousRelease);
+    const install = replaceIn(
+      readPreviousBlocks(GUIDE, "Start a secure cluster"),
+      `rollcall:${PREVIOUS_RELEASE.version}`,
+      "rollcall:previous",
+    );
     await shell.runBlocks([
       prints(`mkdir ~/old && ln -s ${previous.executable} ~/old/rollcall && PATH=~/old:$PATH`, ""),
       ...install,
-      ...sectionOf("runbooks/README.md", "Connect"),
-      ...runbook("Commands and paths"),
-      prepare("bash writer.sh >/dev/null 2>&1 &"),
-      ...WRITES_CONTINUE,
-      ...runbook("Upgrade"),
+      ...CONNECT_AND_WRITE,
+      ...follow("deploy/upgrading"),
       prints("rm ~/old/rollcall && hash -r", ""),
       prints(`docker ps --filter name=- --format {{.Image}} | uniq -c | xargs`, `4 ${IMAGE}`),
+      prepare("rollcall operator verify"),
       ...install.slice(-1),
       ...WRITES_CONTINUE,
       NO_WRITE_IS_LOST,
-      ...runbook("Replace a server"),
-      ...runbook("Renew the certificates"),
-      ...SERVERS_HAVE_NEW_CERTIFICATES,
-      ...WRITES_CONTINUE,
-      prepare("docker exec server-1 kill -HUP 1"),
-      prepare("docker logs server-1 2>&1 | grep -i reload"),
-      // A recovery can lose the writes that the remaining server lacks.
-      prepare("touch stop-writer; test -e writer-stopped && rollcall operator verify"),
-      NO_WRITE_IS_LOST,
-      ...runbook("Recover from the remaining server"),
-      NO_WRITE_IS_LOST,
-      ...runbook("Copy the backups"),
-      ...runbook("Restore into a new installation"),
-      NO_WRITE_IS_LOST,
-      // The client agent can answer DNS from its cache, so this asks the servers.
-      prints("api 'health/service/web?passing' | jq -r '.[].Node.Node'", "app-1"),
-      ...runbook("Uninstall"),
-      prints("docker ps --all --quiet; docker volume ls --quiet", ""),
     ]);
   },
 );

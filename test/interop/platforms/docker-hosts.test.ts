@@ -1,13 +1,14 @@
 /**
- * docs/deploy/compose.md on real engines, with TLS and ACLs that deny. The box is the Docker host.
- * The server and a caller are in another network namespace, so requests cross the published ports.
+ * The steps for Compose in docs/deploy/image.md on real engines, with TLS and ACLs that deny. The
+ * box is the Docker host. The server and a caller are in another network namespace, so requests
+ * cross the published ports.
  *
  * @module-tag nightly
  */
-import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { blocksOf } from "../docs/page-blocks.ts";
 import { PageShell } from "../docs/page-shell.ts";
+import { readGuide } from "../docs/read-guide.ts";
 import { prepare } from "../docs/secure-guide.ts";
 import { BOX_ADDRESS, type Box } from "./box.ts";
 import {
@@ -22,8 +23,8 @@ import {
 } from "./docker.ts";
 import { ON_OTHER, OTHER_ADDRESS, prepareTwoMachines } from "./two-machines.ts";
 
-const GUIDE = readFileSync(new URL("../../../docs/deploy/compose.md", import.meta.url), "utf8");
-const [SETUP = "", ADD_SERVICE = ""] = GUIDE.split("## Add a service");
+const GUIDE = readGuide("deploy/image", "Docker Compose on several hosts");
+const [SETUP = "", ADD_SERVICE = ""] = GUIDE.split("### Add a service");
 
 /** A name server that answers every question with 192.0.2.80. */
 const NAME_SERVER = `

@@ -1,7 +1,7 @@
 /**
  * Runs the Helm chart on a real Kubernetes cluster, with the commands of docs/deploy/kubernetes.md
- * and docs/runbooks/kubernetes.md. Three installations share the cluster, and run at the same time.
- * The tests of one installation build on each other.
+ * and of the other pages' sections for Kubernetes. Three installations share the cluster, and run
+ * at the same time. The tests of one installation build on each other.
  *
  * @module-tag nightly
  * @module-tag root-namespaces
@@ -22,7 +22,8 @@ import { BOX_ADDRESS, type Box } from "./box.ts";
 import { IMAGE, NamespaceShell, startKubernetes } from "./kubernetes-cluster.ts";
 
 const GUIDE = "docs/deploy/kubernetes.md";
-const RUNBOOK = "docs/runbooks/kubernetes.md";
+const SERVERS = "docs/runbooks/servers.md";
+const RESTORE = "docs/runbooks/restore.md";
 const UPGRADE = "helm upgrade rollcall packaging/helm --reset-then-reuse-values --wait";
 /** The node must have room for the requests of all installations. Their limits stay the same. */
 const SMALL_REQUESTS =
@@ -70,7 +71,7 @@ function describeInstallation(
 }
 
 async function connect(shell: NamespaceShell): Promise<void> {
-  await shell.follow(RUNBOOK, "Connect");
+  await shell.follow(GUIDE, "Connect");
   await shell.output(DEFINE_CALL);
 }
 
@@ -180,10 +181,10 @@ describeInstallation("the chart with the default values", { namespace: "default"
 
   step("rotates the certificates and the gossip key without a failed write", async (shell) => {
     const failed = await writeDuring(shell, async () => {
-      await shell.follow(RUNBOOK, "Rotate the certificates");
+      await shell.follow(GUIDE, "Rotate the certificates");
       await shell.output(`old=$(rollcall keyring -list-primary | awk 'END { print $1 }') new=$(rollcall keygen)
           rollcall keyring -install="$new"; rollcall keyring -use="$new"`);
-      await shell.follow(RUNBOOK, "Rotate the gossip key");
+      await shell.follow("docs/runbooks/renew-certificates.md", "On Kubernetes");
       await shell.output(`rollcall keyring -remove="$old"`);
     });
     expect(failed).toBe(0);
@@ -197,11 +198,15 @@ describeInstallation("the chart with the default values", { namespace: "default"
   step("saves backups", async (shell) => {
     await shell.output("rollcall kv put app/color green");
     await shell.waitFor("api operator/backup | jq .Healthy", "true");
-    await shell.follow(RUNBOOK, "Back up");
+    await shell.follow(RESTORE, "Copy the chart's backups");
   });
 
   step("replaces a server, which is not ready before it votes", async (shell) => {
-    await writeDuring(shell, () => shell.follow(RUNBOOK, "Replace a server"));
+    await writeDuring(shell, async () => {
+      await shell.follow(SERVERS, "Replace a server pod");
+      const votes = `rollcall operator raft list-peers | awk '$1 ~ /server-2$/ { print $5 }'`;
+      expect(await shell.output(votes)).toBe("true");
+    });
     await waitForServers(shell);
   });
 
@@ -215,7 +220,7 @@ describeInstallation("the chart with the default values", { namespace: "default"
   step("gets its tokens back after the restore of another installation's backup", async (shell) => {
     await shell.output("helm install rollcall packaging/helm --wait --set dns.clusterIP=$address");
     await connect(shell);
-    await shell.follow(RUNBOOK, "Restore");
+    await shell.follow(RESTORE, "Restore with the chart");
     await waitForServers(shell);
     expect(await shell.output("rollcall kv get app/color")).toBe("green");
     await shell.waitFor(
@@ -249,7 +254,7 @@ describeInstallation(
       const secret = await shell.output(readSecret);
       // The previous chart did not require this value.
       await shell.output('helm() { command helm "$@" --set clients.dataHostPath=none; }');
-      await writeDuring(shell, () => shell.follow(GUIDE, "Upgrade"));
+      await writeDuring(shell, () => shell.follow("docs/deploy/upgrading.md", "On Kubernetes"));
       await shell.output("unset -f helm");
       const images =
         "kubectl get pods -o json | jq -r '[.items[].spec.containers[].image] | unique[]'";
@@ -273,7 +278,7 @@ describeInstallation(
       await shell.output(`kubectl delete pvc/data-rollcall-server-{1,2} pod/rollcall-server-{1,2}
         kubectl wait pod/rollcall-server-0 --for=condition=Ready=false --timeout=2m
         in_server 'curl -fsSk https://$POD_IP:8501/'`);
-      await shell.follow(RUNBOOK, "Recover from one volume");
+      await shell.follow("docs/runbooks/loss-of-quorum.md", "On Kubernetes");
       await waitForServers(shell);
       expect(await shell.output("rollcall kv get app/color")).toBe("green");
       await shell.follow(GUIDE, "Uninstall");
@@ -300,10 +305,10 @@ describeInstallation("the chart with one server", { namespace: "resize" }, (step
     "grows and shrinks, and no server loses its vote while its pod is replaced",
     async (shell) => {
       const minQuorum = "call operator/autopilot/configuration | jq .MinQuorum";
-      await writeDuring(shell, () => shell.follow(RUNBOOK, "Add a server"));
+      await writeDuring(shell, () => shell.follow(SERVERS, "Add a server pod"));
       expect(await shell.output(minQuorum)).toBe("4");
       await writeDuring(shell, async () => {
-        const remove = (): Promise<void> => shell.follow(RUNBOOK, "Remove a server");
+        const remove = (): Promise<void> => shell.follow(SERVERS, "Remove a server pod");
         const voters = await repeatDuring(shell, COUNT_VOTERS, remove);
         expect(new Set(voters)).toEqual(new Set(["4", "3"]));
       });

@@ -1,22 +1,23 @@
 /**
- * The servers' side of docs/deploy/machines-and-kubernetes.md. The other machine stands for a
- * Kubernetes node, and makes requests as consul-k8s does: with a token and without a certificate.
+ * The servers' side of "Machines and Kubernetes" in docs/deploy/kubernetes.md. The other machine
+ * stands for a Kubernetes node, and makes requests as consul-k8s does: with a token and without a
+ * certificate.
  *
  * @module-tag nightly
  */
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { blocksOf } from "../docs/page-blocks.ts";
 import { PageShell } from "../docs/page-shell.ts";
+import { readGuide } from "../docs/read-guide.ts";
 import { prepare } from "../docs/secure-guide.ts";
 import { BOX_ADDRESS, Box } from "./box.ts";
 import { waitForOutput } from "./docker.ts";
 import { ON_OTHER, prepareTwoMachines } from "./two-machines.ts";
 
-const GUIDE = readFileSync(
-  new URL("../../../docs/deploy/machines-and-kubernetes.md", import.meta.url),
-  "utf8",
-).replaceAll("10.0.0.1", BOX_ADDRESS);
+const GUIDE = readGuide("deploy/kubernetes", "Machines and Kubernetes").replaceAll(
+  "10.0.0.1",
+  BOX_ADDRESS,
+);
 
 /** Takes a token, and prints the server's address and the number of DNS answers, or the errors. */
 const DATAPLANE = `

@@ -111,7 +111,7 @@ const initialFlagHash = readFlagHash();
  * V8 rejects a code cache that was recorded with other flags. An agent changes flags of the
  * collector and of the optimizing compiler, on a slow machine even before it has loaded its server.
  * Bytecode does not depend on those flags, so the cache gets the current hash. The header is a
- * private interface of V8 (docs/internals/decisions.md).
+ * private interface of V8, so delete this function if V8 leaves those flags out of the hash.
  *
  * @param {Buffer} cache
  */

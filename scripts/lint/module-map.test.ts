@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 
 const ROOT = join(import.meta.dirname, "../..");
+/** Code blocks do not count. */
 const README_LINES_MAX = 40;
 
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
@@ -29,7 +30,8 @@ test("each module has a short README with its invariant, its first file and its 
     const hasParts = ["Invariant", "Start with", "Tests"].every((part) =>
       text.includes(`**${part}:**`),
     );
-    return hasParts && text.trimEnd().split("\n").length <= README_LINES_MAX;
+    const prose = text.replaceAll(/^```.*?^```\n/gms, "");
+    return hasParts && prose.trimEnd().split("\n").length <= README_LINES_MAX;
   };
   expect(modules.filter((folder) => !isComplete(join(folder, "README.md")))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /**
- * Measures the figures in docs/internals/gossip.md: compares the servers' estimated round-trip
+ * Measures the accuracy of network coordinates: compares the servers' estimated round-trip
  * times with those of a simulated network. Each server pings the others in turn, like gossip in the
  * WAN pool. Takes seconds. Run `npm run build` first.
  *

@@ -1,6 +1,6 @@
 /**
- * Effects of network faults on simulated clusters, and the time until they recover: the table in
- * docs/internals/gossip.md. Run `npm run build` first.
+ * Measures the effects of network faults on simulated clusters, and the time until they recover.
+ * Run `npm run build` first.
  *
  *     npx node scripts/sim/gossip-faults.ts
  *

@@ -1,5 +1,5 @@
 /**
- * Measures the figures in docs/internals/gossip.md with simulated clusters: medians of the seeds,
+ * Measures how fast gossip spreads and detects failures in simulated pools: medians of the seeds,
  * and sums for counts. Takes minutes. Run `npm run build` first.
  *
  *     npx node scripts/sim/gossip-figures.ts [REPORT…]

@@ -1,4 +1,4 @@
-/** Simulated clusters for the figures in docs/internals/gossip.md. */
+/** Simulated clusters for the scripts that measure gossip. */
 import {
   PORT,
   SIM_PROFILE,

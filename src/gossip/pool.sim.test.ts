@@ -1,7 +1,6 @@
 /**
  * Simulations of whole clusters in virtual time. Each scenario runs with several seeds; `SEED=41`
- * runs only that one. scripts/sim/gossip-figures.ts runs larger clusters and measures the figures
- * in docs/internals/gossip.md.
+ * runs only that one. scripts/sim/gossip-figures.ts measures larger clusters.
  *
  * @module-tag simulation
  * @module-tag extended

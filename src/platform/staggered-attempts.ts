@@ -3,7 +3,7 @@
  * starts when the previous one has failed, or beside it when it has been pending for a short time.
  *
  * Attempts can overlap, so use these functions only for connecting, and for requests that may be
- * repeated. docs/internals/failover.md lists the callers.
+ * repeated. `test/sim/failover/` checks the delay of each caller.
  */
 import type { Clock } from "./platform.ts";
 import { waitAtMost } from "./timers.ts";

@@ -1,6 +1,9 @@
 /**
  * The servers that a client agent knows, in the order in which it uses them (Consul:
  * agent/router/manager.go).
+ *
+ * Client agents prefer a follower. The leader would save a hop, but if it froze, it would stall the
+ * stale reads and DNS lookups of every agent.
  */
 import { backoffMs, pause, type Clock, type Random } from "../platform/index.ts";
 import { isConsul, type RemoteServer } from "./known-server.ts";

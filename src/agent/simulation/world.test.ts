@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { startTestAgent } from "../testkit.ts";
 import { simWorld, startWorld } from "./world.testkit.ts";
 
-// The example of docs/internals/testing.md.
+// The example of test/README.md.
 test("a client agent reads a key of another datacenter", async () => {
   await using world = simWorld("two datacenters");
   const [s1] = await world.start("s1");

@@ -1,7 +1,7 @@
 /**
  * All use of Node's private interfaces. They can change without a compiler error, so
- * internals.test.ts tests each on real sockets. docs/internals/decisions.md lists when each can be
- * deleted. Add no more.
+ * internals.test.ts tests each on real sockets. Add no more, and delete each one as soon as Node
+ * has a public way to do the same.
  */
 import type { Server } from "node:http";
 import type { Http2Session } from "node:http2";

@@ -193,6 +193,7 @@ export class OrderedMap<V> {
     }
   }
 
+  /** A private field of `sorted-btree`, whose own lookups are slower than walking the tree here. */
   get #root(): TreeNode<V> {
     return this.#tree["_root"] as TreeNode<V>;
   }

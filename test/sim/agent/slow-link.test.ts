@@ -1,4 +1,4 @@
-/** Calls between datacenters, over the link of docs/internals/slow-links.md. */
+/** Calls between datacenters, over the slow link of docs/internals/servers.md. */
 import { expect, test } from "vitest";
 import type { WireRequest } from "../../../src/http/testkit.ts";
 import type { LinkConditions } from "../../../src/platform/sim/index.ts";

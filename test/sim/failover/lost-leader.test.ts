@@ -1,6 +1,6 @@
 /**
  * DNS lookups and stale reads need no leader, so they must not notice its loss. That holds because
- * client agents send them to a follower. See docs/internals/failover.md.
+ * client agents send them to a follower.
  *
  * @module-tag extended
  */

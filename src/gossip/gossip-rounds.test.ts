@@ -34,7 +34,7 @@ test("gossip rounds run only while broadcasts are queued", async () => {
   expect(rounds).toBeGreaterThan(0);
 });
 
-// Regression: gossip stopped after a round that selected no member.
+// Gossip must continue after a round that selects no member.
 test("two members gossip to each other without waiting for a ping", async () => {
   await using cluster = new SimCluster({ profile: WAN_PROFILE });
   await cluster.start(2);

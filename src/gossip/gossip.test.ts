@@ -183,7 +183,6 @@ describe("a simulated cluster", () => {
     await expect(join(0, 1)).rejects.toThrow("No installed keys could decrypt the message");
   });
 
-  // Regression (`npm run sim -- --hostile`, seeds 732349493259 and 732349493353).
   test("a key that only one node has does not split the cluster when that node uses it", async () => {
     const [common, other] = [1, 2].map((fill) => new Uint8Array(16).fill(fill));
     const rings = Array.from({ length: 4 }, () => new Keyring([common!]));

@@ -46,8 +46,8 @@ test("survives mutated packets, with a bounded number of members", async () => {
   expect(await cluster.world.clock.until(other!.join([hostAt(0)], { signal: NEVER }))).toBe(1);
 });
 
-// A suspect with a name of 65,536 bytes did not fit into the next ping to it, and the error ended
-// the process.
+// A suspect with a name of 65,536 bytes would not fit into the next ping to it, and the error would
+// end the process.
 test("a push/pull cannot add members that do not fit into a packet", async () => {
   await using cluster = new SimCluster();
   await cluster.start(1);

@@ -1,7 +1,7 @@
 /**
  * A queue that links its elements through their own fields, so that adding and removing them
  * allocates nothing. While V8 marks a large heap, each 64 kB of allocations block for up to 5 ms:
- * adding 10,000 elements to a `Set` took 80 ms.
+ * adding 10,000 elements to a `Set` takes 80 ms.
  */
 
 /**

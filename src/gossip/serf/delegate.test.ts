@@ -51,7 +51,7 @@ const createQueue = (): BroadcastQueues =>
     metrics: noMeter,
   });
 
-// Regression: members that left and came back stayed "leaving" on some nodes.
+// Otherwise, a member that left and came back would stay "leaving" on some nodes.
 test("broadcasts a join once if another node has a later status time for this node", () => {
   const queue = createQueue();
   const components = createContext("a", queue);
@@ -61,8 +61,8 @@ test("broadcasts a join once if another node has a later status time for this no
   expect(sent).toEqual([{ kind: "join", body: { LTime: 18, Node: "a" } }]);
 });
 
-// Regression: the time of an old leave was increased by one for failed members, and then equaled
-// the time of their return.
+// If the time of an old leave were increased by one, it would equal the time of the member's
+// return.
 test("applies an old leave with its own time, and only to failed members", () => {
   const components = createContext("a", createQueue());
   const { membership } = components;
@@ -96,7 +96,7 @@ test("ignores intents and events in a push/pull that do not fit into a packet", 
   expect(components.userEvents.forPushPull()).toEqual([]);
 });
 
-// Regression: after one such message, all nodes ignored joins and leaves, even after restarts.
+// One such message must not make all nodes ignore joins and leaves, which restarts would not cure.
 test.each([2 ** 51, 2 ** 51 + 2 ** 10, 2 ** 52, Number.MAX_SAFE_INTEGER])(
   "joins and leaves still work after a message with time %i",
   (claimed) => {

@@ -92,8 +92,7 @@ describe("an intent about this node", () => {
     expect(table.get("x")?.status).toBe("leaving");
   });
 
-  // Regression (datacenter simulation, seed 9000266): a server was forced to leave while it
-  // rejoined.
+  // A server that is forced to leave while it rejoins must stay a member.
   test("to leave is refuted if its time equals the own join, and ignored if older", () => {
     const { table } = after("joined, join 9", "x");
     const outcomeAt = (LTime: number): string =>
@@ -108,8 +107,7 @@ describe("an intent about this node", () => {
   });
 });
 
-// Regression (`npm run sim -- --hostile`, seed 732349493477): the leader did not see the server
-// again.
+// If a live server were erased, the leader would not see it again.
 test.each([
   ["joined", "nothing"],
   ["joined, prune 1", "nothing"],

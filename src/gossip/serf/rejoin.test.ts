@@ -1,5 +1,4 @@
-// Regression (`npm run sim -- --hostile`, seeds 732349493623 and 732349493631): forged messages
-// announced failed members at wrong addresses, and the pool stayed split.
+// A split pool must heal even if forged messages announce failed members at wrong addresses.
 import { expect, test } from "vitest";
 import { noLogger, type Instant } from "../../platform/index.ts";
 import { NEVER } from "../testkit.ts";

@@ -63,7 +63,7 @@ test("reads headers with many spaces in linear time", { tags: "ci" }, () => {
   const blanks = " \t".repeat(2000);
   expect(readPlain(head(`${blanks}\xa0b c\xa0${blanks}`)).headers["a"]).toBe("\xa0b c\xa0");
   const cpuSeconds = startCpuTimer();
-  // Each took 30 ms when the time was quadratic.
+  // With quadratic time, each would take 30 ms.
   for (let i = 0; i < 2000; i++) expect(read(head(`${blanks}${blanks}\x01`))).toBe("not plain");
   expect(cpuSeconds()).toBeLessThan(10);
 });

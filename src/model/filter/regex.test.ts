@@ -151,7 +151,7 @@ test("a long text does not use up the budget of later captures", () => {
   expect(find("a".repeat(100))).toHaveLength(2);
 });
 
-// Splitting the first pattern once took cubic time. Each "(?i)[a-\\x{ffff}]" compares 65,000
+// Splitting the first pattern must not take cubic time. Each "(?i)[a-\\x{ffff}]" compares 65,000
 // characters.
 test.each([
   "[:",
@@ -353,7 +353,7 @@ test(
       const matches = compile(`^${optional.join("")}$`, budget);
       expect([matches("\u0100\u0104"), matches("\u0104\u0100")]).toEqual([true, false]);
     }
-    // The one-pass analysis took 7 s.
+    // The one-pass analysis would take about 7 s.
     expect(cpuSeconds()).toBeLessThan(2);
   },
 );

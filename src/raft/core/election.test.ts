@@ -48,8 +48,7 @@ describe("elections (paper §5.2)", () => {
     expect(cluster.at("a").core.nextDueAt).toBeLessThan(Number.POSITIVE_INFINITY);
   });
 
-  // Found by simulation (core-run, seed 6572): the removed leader still answered reads by its
-  // lease.
+  // The removed leader may still answer reads under its lease.
   test("the only remaining voter waits after a restart, since the previous leader may not know of its removal", () => {
     const cluster = new TestCluster(["a", "b"]);
     cluster.elect("a");

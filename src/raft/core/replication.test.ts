@@ -35,7 +35,6 @@ describe("replication (paper §5.3)", () => {
     expect(commands(cluster, "a")).toBe("");
   });
 
-  // Found by simulation (datacenter, seed 9100677).
   test("a restarted follower applies committed entries even if nothing new is written", () => {
     const cluster = new TestCluster(["a", "b", "c"]);
     cluster.elect("a");

@@ -1,6 +1,6 @@
 /**
- * Changes that a cached result or a blocking query has once missed. The simulation in
- * `test/sim/reads/` has found each of them. These tests do not depend on what its seeds draw.
+ * Indirect changes that a cached result or a blocking query must not miss. Unlike the simulation in
+ * `test/sim/reads/`, these tests do not depend on what a seed draws.
  */
 import { expect, test } from "vitest";
 import { decodeConfigEntry } from "../../mesh/config-entries/index.ts";

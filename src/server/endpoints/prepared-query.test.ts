@@ -102,7 +102,7 @@ test("a query for the mesh returns the terminating gateways of the service", asy
   expect(await run(server, { Connect: true })).toEqual(["6"]);
 });
 
-// Comparing each with each instance took minutes.
+// Comparing each of them with each instance would take minutes.
 test(
   "executes a query of another datacenter with 250,000 tags, checks and metadata",
   { tags: "ci" },

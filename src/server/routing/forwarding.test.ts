@@ -97,8 +97,7 @@ test("forwards coordinates together once a second, and registrations at once", a
   ]);
 });
 
-// Found by the simulation (seed 7000050): a restarted server answered with the leader's state, then
-// with its own older one.
+// After answering with the leader's state, a restarted server must not use its own older state.
 test("indexes do not go back while a restarted follower catches up", async () => {
   const { clock, state, query } = follower();
   expect(await query()).toEqual(["leader's"]);

@@ -58,7 +58,6 @@ test.each<[name: string, bounds: Bounds, violation: RegExp]>([
 });
 
 test.each<[driver: NonNullable<ExploredMutation["driver"]>, bounds: Bounds, violation: RegExp]>([
-  // Rollcall 1.3 had this bug.
   ["starts without its term", ADDITIONS.damage, INCOMPLETE_LEADER],
   ["saves no damage mark", ADDITIONS.damage, NOT_DURABLE],
   ["keeps its partner after a change", ADDITIONS.partner, INCOMPLETE_LEADER],

@@ -48,8 +48,8 @@ test("reports a server that refuses a stale query after it has answered one", as
   ]);
 });
 
-// Found by the simulation (datacenter, seed 44345420687): a request that was sent during the
-// restart of a server reached the new process, which had no contact to a leader yet.
+// A request that is sent during the restart of a server can reach the new process, which has no
+// contact with a leader yet.
 test("a restarted server may refuse a stale query that was sent before its start", async () => {
   expect(await violationsOf({ restarts: true })).toEqual([]);
 });

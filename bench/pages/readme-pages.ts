@@ -6,7 +6,7 @@ import { HEADLINE_HEAD, HEADLINE_ROWS, headlineLines } from "./results-page.ts";
 
 const CHINESE_TITLES: Readonly<Record<string, string>> = {
   "dns-a": "单台服务器的 DNS 查询",
-  "write-64": "三台服务器的持久化写入",
+  "secure-write-64": "经客户端 agent 的持久化写入，启用 TLS 和 ACL",
   "mix-service-p50": "所有监听者看到服务变更的时间，中位数",
   failover: "leader 崩溃后写入暂停的时间",
   "mix-cpu": "刚启动的小型集群在日常负载下的 CPU 占用",

@@ -1,4 +1,5 @@
 /** Generates bench/RESULTS.md. */
+import { required } from "../../scripts/required.ts";
 import { SAME_TIME_AGENTS_MAX } from "../fleet/settings.ts";
 import { SAMPLE_SECONDS, WARM_UP_SECONDS } from "../harness/load.ts";
 import type { Entry, Results, Run } from "../harness/results.ts";
@@ -41,7 +42,7 @@ export const HEADLINE_ROWS: Readonly<Record<string, string>> = {
   "fleet-2000-p99": "Time until all watchers see a change with 2,000 agents, p99",
   "dns-a": "DNS lookups on one server",
   "kv-read": "Key reads on one server",
-  "write-64": "Durable writes on three servers",
+  "secure-write-64": "Durable writes through a client agent, with TLS and ACLs",
   failover: "Pause in writes after the leader crashes",
 };
 
@@ -165,28 +166,23 @@ function describeRun({ startedAt, commit, versions, machine }: Run, entries: rea
   );
   const minutes = Math.ceil(sum(entries.map(({ seconds }) => seconds)) / 60);
   const rounds = [...new Set(entries.map((entry) => entry.rounds))].join(" or ");
-  return `${startedAt.slice(0, 10)}, ${rounds === "1" ? "1 round" : `${rounds} rounds`} in ${minutes} min, with the single executable, at commit ${commit}. ${programs.join(", ")}.
+  return `${startedAt.slice(0, 10)}, ${rounds === "1" ? "1 round" : `${rounds} rounds`} in ${minutes} min, at commit ${commit}. ${programs.join(", ")}.
   The machine had ${machine.cores} cores (${machine.cpu}) and ${machine.memoryGB} GB of memory.`;
 }
 
+/** Workloads that were measured separately count as one run if their program and machine agree. */
 function describeRuns(results: Results) {
-  const runs = new Map(Object.values(results).map(({ run }) => [run.startedAt, run]));
-  const describe = (run: Run) => {
-    const ofRun = Object.entries(results).filter(
-      ([, entry]) => entry.run.startedAt === run.startedAt,
-    );
-    const names = ofRun.map(([name]) => name);
-    const text = oneLine(
-      describeRun(
-        run,
-        ofRun.map(([, entry]) => entry),
-      ),
-    );
+  const runs = Map.groupBy(Object.entries(results), ([, { run }]) =>
+    JSON.stringify([run.commit, run.versions, run.machine]),
+  );
+  const lines = [...runs.values()].map((ofRun) => {
+    const entries = ofRun.map(([, entry]) => entry);
+    const text = oneLine(describeRun(required(entries[0], "a workload").run, entries));
     return runs.size === 1
-      ? `All figures come from one run: ${text}`
-      : `- \`${names.join(" ")}\`: ${text}`;
-  };
-  return [...runs.values()].map(describe).join("\n");
+      ? `All figures come from one executable: ${text}`
+      : `- \`${ofRun.map(([name]) => name).join(" ")}\`: ${text}`;
+  });
+  return lines.join("\n");
 }
 
 const oneLine = (text: string) => text.replace(/\s+/g, " ");
@@ -206,7 +202,7 @@ ${headlineTable(results)}
 
 ## All results
 
-${summary(rows)} See [Method](#method) for the version and machine behind each figure.
+${summary(rows)} See [Method](#method) for the version and the machine.
 
 ${table(groups)}
 
@@ -223,10 +219,11 @@ ${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : 
 ${groups.flatMap(problemsOf).join("")}
 ## What the results don't show
 
-- **Large machines.** A Rollcall agent uses about one core, while Consul uses all of them. On a many-core machine, a single Consul server probably handles more small reads. Rollcall uses the extra cores through [read replicas](../docs/deploy/read-replicas.md).
+- **Large machines.** A Rollcall agent uses about one core, while Consul uses all of them. On a many-core machine, a single Consul server probably handles more small reads. Rollcall uses the extra cores through [read replicas](../docs/deploy/sizing.md#add-replicas).
 - **Real networks and disks.** All agents and the load generator share the same cores and disk, and talk over loopback. Only the \`wan\` workload has slow links.
 - **Small differences.** We run on a virtual machine whose speed varies with the load on its host. If a ratio's range includes 1, the result is inconclusive.
-- **The service mesh and new TLS connections.** In earlier measurements, Rollcall's built-in proxy and X25519 TLS handshakes took 1.4 to 1.9 times as much CPU time as Consul's.
+- **The service mesh and new TLS connections.** No row times the built-in proxy or TLS handshakes. Expect both to need more CPU time than Consul's.
+- **Long runs and outages.** See [the long run](long-run/README.md) and [the game day](GAME-DAY.md).
 
 ## Workloads
 

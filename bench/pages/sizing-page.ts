@@ -1,4 +1,4 @@
-/** Generates the figures of docs/deploy/sizing.md, which also explains the rules below. */
+/** Generates the figures of docs/deploy/sizing.md. */
 import { figuresOf, type Entry, type Results, type ServerFigures } from "../harness/results.ts";
 import { median } from "../harness/statistics.ts";
 import { NODE_COUNTS } from "../workloads/sizing.ts";

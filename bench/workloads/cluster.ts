@@ -1,4 +1,4 @@
-/** Durable writes, transactions and linearizable reads in a cluster of three servers. */
+/** Transactions and linearizable reads in a cluster of three servers. */
 import assert from "node:assert/strict";
 import { forEachRound, type Cluster } from "../harness/cluster.ts";
 import { loadHttp, measureInTurns, type Case } from "../harness/load.ts";
@@ -6,7 +6,6 @@ import { send, sendAll, type HttpRequest } from "../harness/requests.ts";
 import { KEYS, newValues, range, VALUE, type KvApi } from "../harness/workload-data.ts";
 import type { Comparison } from "../harness/workload.ts";
 
-const writes = (kv: KvApi) => newValues().flatMap((value) => KEYS.map((key) => kv.put(key, value)));
 const transaction = (kv: KvApi, group: number, value: string) =>
   kv.putAll(range(64).map((i) => [`txn/${group}/${i}`, value]));
 const transactions = (kv: KvApi) =>
@@ -40,8 +39,6 @@ const rate = (
 });
 
 const cases: Record<string, Case> = {
-  "write-1": rate("Durable write, 1 client", "leader", 1, writes),
-  "write-64": rate("Durable write, 64 clients", "leader", 64, writes),
   transaction: rate("Transaction of 64 writes, 4 clients", "leader", 4, transactions),
   "follower-read-1": rate(
     "Consistent read at a follower, 1 client",
@@ -61,7 +58,7 @@ export const clusterWorkload: Comparison = {
   name: "cluster",
   title: "Three servers",
   describe: () =>
-    `Values have 256 B. Writes go to the leader, and a majority syncs each before its response.`,
+    `Values have 256 B. Transactions go to the leader, and a majority syncs each before its response.`,
   limitSeconds: 720,
   compares: ["etcd", "bare"],
   rows: cases,

@@ -7,8 +7,6 @@ import { slugOf } from "./contents.ts";
 /** A heading, with the HTML up to the next heading of any depth. */
 export type PageSection = Readonly<{ depth: number; id: string; title: string; body: string }>;
 
-/** Matches a passage for readers who don't run an agent yet. */
-const NOT_SERVED = /<!-- not served by agents -->.*?<!-- end -->/gs;
 const SECTION = /<h(\d) id="([^"]*)">(.*?)<\/h\1>(.*?)(?=<h\d id="|$)/gs;
 const NAMED_ROW = /<tr id="([^"]+)">\s*<td>(.*?)<\/td>(.*?)<\/tr>/gs;
 const ENTITIES = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#39;" };
@@ -37,7 +35,7 @@ function plainText(html: string) {
 
 export function renderMarkdown(path: string, markdown: string) {
   const marked = new Marked({ renderer: createRenderer(path) });
-  const html = marked.parse(markdown.replaceAll(NOT_SERVED, ""), { async: false });
+  const html = marked.parse(markdown, { async: false });
   const sections = [...html.matchAll(SECTION)].map(
     ([, depth, id = "", title = "", body = ""]): PageSection => ({
       depth: Number(depth),

@@ -68,7 +68,7 @@ export const REFUSALS: Readonly<Record<string, readonly Refusal[]>> = {
       "The source could connect without a JWT"),
     refusal("access", "Browser requests from pages on [other origins or hosts](../migrate/differences.md#requests-from-web-pages)",
       "Any web page that a user opens could read or change the cluster's data"),
-    refusal("access", "Envoy extensions, `envoy_…_json` and some names in certificates, if they come from a token [without `mesh:write`](../reference/mesh-permissions.md)",
+    refusal("access", "Envoy extensions, `envoy_…_json` and some names in certificates, if they come from a token [without `mesh:write`](../reference/envoy-settings.md#service-mesh-permissions)",
       "A service could run code on other machines or impersonate a server"),
     refusal("data", "A service with invalid upstreams or exposed paths in a transaction",
       "The service would be stored without them. Consul drops the whole `Proxy` field in a transaction", { http: /with TxnOp\S+\.Proxy\..* → 409 / }),

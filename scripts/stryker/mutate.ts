@@ -1,4 +1,4 @@
-/** Installs Stryker if necessary, and runs it (docs/internals/testing.md#mutation-testing). */
+/** Installs Stryker if necessary, and runs it (test/README.md#mutation-testing). */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, posix, relative, resolve, sep } from "node:path";
 import { parseArgs } from "node:util";

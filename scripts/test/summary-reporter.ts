@@ -136,7 +136,7 @@ function formatTimes(files: readonly TestModule[], budget: Budget): string[] {
   ];
   if (used > allowed) {
     lines.push(
-      "WARNING: this suite exceeds its budget. Make its largest tests cheaper (docs/internals/testing.md#time-budgets).",
+      "WARNING: this suite exceeds its budget. Make its largest tests cheaper (test/README.md#time-budgets).",
     );
   }
   return lines;

@@ -2,7 +2,7 @@
  * The table of the names, kinds and settings that a caller chooses and that others trust or
  * execute, with the permission that each needs. Agents check registrations with it; servers check
  * registrations, transactions, config entries and certificate requests.
- * docs/reference/mesh-permissions.md describes it for users.
+ * docs/reference/envoy-settings.md#service-mesh-permissions describes it for users.
  *
  * No token permits the following, so they have no row:
  *

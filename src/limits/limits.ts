@@ -131,7 +131,7 @@ export const LIMITS = {
     code: "storage/full",
     key: "limits.storage_max_bytes",
     reason:
-      "The estimated in-memory size of all server data. Plain keys and imports stop at 90%; [the rest is reserved](../reference/storage-quota.md#the-reserve) for locks, the catalog and ACLs.",
+      "The estimated in-memory size of all server data. Plain keys and imports stop at 90%; [the rest is reserved](../runbooks/full-cluster.md#the-reserve) for locks, the catalog and ACLs.",
   },
 
   // Memory and connections. The budget is a quarter of the memory limit by default; caches get the

@@ -26,7 +26,7 @@ import {
 export const UNREACHABLE_RUNBOOK = "docs/runbooks/failed-requests.md#a-datacenter-is-unreachable";
 const REPLICATION_RUNBOOK =
   "docs/runbooks/failed-requests.md#replication-from-the-primary-datacenter-fails";
-const KEYS_RUNBOOK = "docs/kv/replication.md#progress";
+const KEYS_RUNBOOK = "docs/datacenters/federation.md#replication-progress";
 
 /**
  * Returns the findings for a list that could not be read, so that it may also be empty. If the

@@ -133,7 +133,7 @@ const DAY_S = 86_400;
  */
 const CERTIFICATES = {
   agent: ["certificate", 14, "docs/runbooks/renew-certificates.md"],
-  "agent-ca": ["authority", 30, "docs/runbooks/replace-agent-ca.md"],
+  "agent-ca": ["authority", 30, "docs/runbooks/renew-certificates.md#rotate-the-agent-ca"],
   "mesh-root": ["mesh root certificate", 30, "docs/runbooks/replace-mesh-ca.md#replace-the-root"],
   "mesh-signing": [
     "mesh signing certificate",

@@ -54,7 +54,7 @@ rpc.cross-dc counter Requests sent to other datacenters. The \`datacenter\` labe
 limits.exceeded counter Rejections caused by one of the [limits](../reference/limits.md), identified by the \`limit\` label.
 metrics.dropped counter Measurements dropped because their metric has too many label sets, by \`metric\`. Once a metric has more than 64 label sets, any that are idle for \`telemetry.prometheus_retention_time\` are removed.
 health.instances gauge Number of instances by \`service\` and \`status\`: \`passing\` (including those without checks), \`warning\`, \`critical\` or \`maintenance\`. Requires \`telemetry.service_health\`. Leader only.
-notify.failed_deliveries gauge Number of consecutive [notifications](notifications.md) that this server failed to deliver, by \`receiver\`. Resets to 0 after a success, and is 0 on servers other than the sender.
+notify.failed_deliveries gauge Number of consecutive [notifications](../operate/notifications.md) that this server failed to deliver, by \`receiver\`. Resets to 0 after a success, and is 0 on servers other than the sender.
 state.age gauge Time since this server was last known to have all committed writes, in ms. Omitted if it has never caught up.
 state.size_bytes gauge Estimated in-memory size of this server's data, in bytes.
 disk.free_bytes gauge Free space on the data directory's disk, in bytes, measured every 30 seconds. Reported only by servers with a data directory.

@@ -12,7 +12,7 @@ export function describeRemoval(
   const hasKeys = hasMachine || has("person");
   const remains = [
     hasMachine &&
-      "A removed machine may still have the gossip key and the DNS token. If it was stolen, rotate the key (docs/runbooks/gossip-key.md).",
+      "A removed machine may still have the gossip key and the DNS token. If it was stolen, rotate the key (docs/runbooks/renew-certificates.md#rotate-the-gossip-key).",
     removed.some(({ role, ssh }) => role === "client" && ssh === "") &&
       "Push can't reach a client without an SSH destination. Stop its agent yourself.",
     has("client") &&

@@ -4,7 +4,7 @@ import { copied, derived, type KeyRow } from "./key-row.ts";
 // oxfmt-ignore
 export const GOSSIP_KEYS: readonly KeyRow[] = [
   derived("retry_join", "texts", [],
-    "Agents to join, retrying until one responds. Accepts addresses, hostnames and [cloud auto-join](../deploy/cloud-auto-join.md) expressions. Clients also use this list to rejoin if they lose all servers.",
+    "Agents to join, retrying until one responds. Accepts addresses, hostnames and [cloud auto-join](../deploy/addresses.md#cloud-auto-join) expressions. Clients also use this list to rejoin if they lose all servers.",
     { debugName: "RetryJoinLAN", reloads: ["gossip.lan.retryJoin"] }),
   copied("retry_interval", "duration", "30s", "gossip.lan.retryIntervalMs",
     "Time between `retry_join` attempts.",

@@ -37,7 +37,7 @@ export const SERVER_KEYS: readonly KeyRow[] = [
   copied("skip_record_types", "ints", [], "skipRecordTypes",
     "Record and log command types, from 44 to 63, to drop instead of rejecting. Later Consul versions write these types, and `migrate check` lists them. Set this on all servers and leave it in place."),
   copied("autopilot.cleanup_dead_servers", "flag", true, "autopilot.cleanupDeadServers",
-    "Removes failed servers when a new server joins.",
+    "Removes a failed server if at least three voters would remain.",
     { debugName: "AutopilotCleanupDeadServers" }),
   copied("autopilot.last_contact_threshold", "duration", "200ms", "autopilot.lastContactThresholdMs",
     "How late the leader's heartbeat can be before a server is considered unhealthy.",

@@ -1,6 +1,6 @@
 /**
  * Reads the settings that all AWS tools share, from the environment and from a profile ("AWS SDKs
- * and Tools Reference Guide"). docs/reference/aws-settings.md lists them.
+ * and Tools Reference Guide"). docs/reference/cloud-providers.md#aws-settings lists them.
  */
 import { homePath, readDefaultFile, readText, TOLERANT, type Cloud } from "./cloud.ts";
 

@@ -34,7 +34,7 @@ export const PeeringInfo = struct("Peering", {
   ),
   State: text({
     description:
-      "The connection state: `PENDING` (the token hasn't been used yet), `ESTABLISHING`, `ACTIVE`, `FAILING`, `DELETING`, or `TERMINATED` (the peer has deleted the peering).",
+      "The connection state: `PENDING` or `ESTABLISHING` (no connection since the last leader election), `ACTIVE`, `FAILING`, `DELETING`, or `TERMINATED` (the peer has deleted the peering).",
   }),
   PeerID: omitEmpty(
     text({

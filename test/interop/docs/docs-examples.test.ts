@@ -24,6 +24,7 @@ const pages = [
   "README.zh-CN.md",
   "client/README.md",
   "examples/README.md",
+  "src/raft/README.md",
   ...docs,
 ].filter((page) => isExamplePage(page) && !isLanguageGuide(page) && ![MOVING, BACK].includes(page));
 

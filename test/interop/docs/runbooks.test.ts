@@ -1,6 +1,6 @@
 /**
  * Runs the commands of docs/runbooks on clusters of `rollcall secure init`, with three servers and
- * a client agent. Each command has only the permissions that its page lists. runbook-machines.sh
+ * a client agent. Each command has only the permissions that the manual lists. runbook-machines.sh
  * stands in for ssh and systemd, so ../platforms/cluster-life.test.ts runs the steps that push.
  *
  * @module-tag nightly
@@ -10,8 +10,9 @@ import { expect, test } from "vitest";
 import { installAndStart } from "./namespace-machines.ts";
 import { blocksOf, parsePage, type Block } from "./page-blocks.ts";
 import { PageShell, SHELL_TAGS } from "./page-shell.ts";
+import { ALL_RULES, rulesFor } from "./permissions.ts";
 import { readGuide } from "./read-guide.ts";
-import { parseTokenTable, prepare } from "./secure-guide.ts";
+import { prepare } from "./secure-guide.ts";
 
 const FOLDER = new URL("../../../docs/runbooks/", import.meta.url);
 
@@ -91,30 +92,31 @@ function read(page: string): string {
 
 /** Returns the commands of a page, each after one that selects its token. */
 function withTokens(page: string): readonly Block[] {
-  const markdown = read(page);
-  const rows = markdown.includes("| Token for |") ? parseTokenTable(markdown) : [];
-  const tokens = rows.map(([uses = [], needs = []], at) => {
-    const secret = needs.includes("environment.sh") ? "$MANAGEMENT" : crypto.randomUUID();
-    return { uses, secret, Name: `${page}-${at}`, Rules: needs.join("\n") };
-  });
+  const blocks = parsePage(read(page));
+  // Hidden commands cause the failure that the page repairs.
+  const rulesOf = (block: Extract<Block, { kind: "command" }>): string =>
+    block.until === "exit code 0" ? ALL_RULES : rulesFor(block.command, blocks);
+  const secrets = new Map([
+    ["", ""],
+    [ALL_RULES, "$MANAGEMENT"],
+  ]);
   const create = (kind: string, body: object): Block =>
     prepare(
       `curl -X PUT -H X-Consul-Token:$MANAGEMENT 10.0.0.1:8500/v1/acl/${kind} -d '${JSON.stringify(body)}' | grep -E 'CreateIndex|already'`,
     );
+  const creations = blocks.flatMap((block, at) => {
+    if (block.kind !== "command" || secrets.has(rulesOf(block))) return [];
+    const [Name, Rules, SecretID] = [`${page}-${at}`, rulesOf(block), crypto.randomUUID()];
+    secrets.set(Rules, SecretID);
+    return [create("policy", { Name, Rules }), create("token", { SecretID, Policies: [{ Name }] })];
+  });
   return [
-    ...tokens
-      .filter(({ secret }) => secret !== "$MANAGEMENT")
-      .flatMap(({ Name, Rules, secret }) => [
-        create("policy", { Name, Rules }),
-        create("token", { SecretID: secret, Policies: [{ Name }] }),
-      ]),
-    ...parsePage(markdown).flatMap((block) => {
-      if (block.kind !== "command") return [block];
-      const token = tokens.find(({ uses }) => uses.some((use) => block.command.includes(use)));
-      // Hidden commands cause the failure that the page repairs.
-      const secret = block.until === "exit code 0" ? "$MANAGEMENT" : (token?.secret ?? "");
-      return [prepare(`export CONSUL_HTTP_TOKEN=${secret}`), block];
-    }),
+    ...creations,
+    ...blocks.flatMap((block) =>
+      block.kind === "command"
+        ? [prepare(`export CONSUL_HTTP_TOKEN=${secrets.get(rulesOf(block))}`), block]
+        : [block],
+    ),
   ];
 }
 

@@ -13,7 +13,7 @@ import { longestOf, measureStalls, meteredCommand, type Stall } from "../harness
 import { READS, SUBSCRIPTION, type Read } from "./read-requests.ts";
 
 const WORK_MAX_MS = 250;
-/** The known stall takes about a second (docs/reference/resource-use.md). It must not grow. */
+/** The known stall takes about a second (docs/deploy/sizing.md#cores). It must not grow. */
 const KNOWN_STALL_MAX_MS = 3000;
 /** Shorter stalls are left out of the printed table. */
 const PRINTED_MIN_MS = 50;

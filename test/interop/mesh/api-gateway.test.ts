@@ -172,7 +172,7 @@ describe("an API gateway", () => {
     ]) {
       await put("/v1/config", entry);
     }
-    // The policy of docs/mesh/api-gateway.md.
+    // The policy of an API gateway in docs/reference/permissions.md.
     gatewayToken = await createToken(
       "edge",
       'mesh = "read" service "edge" { policy = "write" } service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }',

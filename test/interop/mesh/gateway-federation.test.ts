@@ -19,7 +19,7 @@ const PAIRS = [
 const MANAGEMENT = "11111111-2222-3333-4444-555555555555";
 const REPLICATION = "aaaaaaaa-2222-3333-4444-555555555555";
 const GATEWAY = "bbbbbbbb-2222-3333-4444-555555555555";
-/** As in docs/datacenters/gateway-federation.md. */
+/** As in docs/datacenters/federation.md#federate-through-mesh-gateways. */
 const RULES = {
   [REPLICATION]: `acl = "write" operator = "write" service_prefix "" { policy = "read" intentions = "read" }`,
   [GATEWAY]: `service "mesh-gateway" { policy = "write" } service_prefix "" { policy = "read" } node_prefix "" { policy = "read" } mesh = "read"`,

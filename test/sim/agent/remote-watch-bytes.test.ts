@@ -1,6 +1,6 @@
 /**
  * Counts the bytes that one change among 500 instances costs, for each kind of program that follows
- * a service of another datacenter. docs/reference/large-services.md has the usual numbers.
+ * a service of another datacenter.
  *
  * @module-tag nightly
  */

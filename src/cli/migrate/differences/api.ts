@@ -42,7 +42,7 @@ export const API = {
     noDetector: BY_REQUESTS,
   },
   "ignored-parameters": {
-    text: "Consul ignores some input that Rollcall either applies or rejects: several service and check fields in transactions, namespaces, and the `dc`, `tag` and `peer` parameters on some endpoints. See the [full list of rejected input](../migrate/refusals.md)",
+    text: "Consul ignores some input that Rollcall either applies or rejects: several service and check fields in transactions, namespaces, and the `dc`, `tag` and `peer` parameters on some endpoints. See the [full list of rejected input](../migrate/differences.md#input-that-consul-accepts-but-rollcall-rejects)",
     reason: "A request must do what it says",
     noDetector: BY_REQUESTS,
   },
@@ -65,7 +65,7 @@ export const API = {
   "query-headers": {
     text: "The `X-Consul-Query-Backend` header is always `blocking-query`, and `use_streaming_backend` has no effect. Some responses include blocking query headers, such as `X-Consul-Index`, that Consul omits",
     reason:
-      "Instead of Consul's streaming, agents receive changes through Rollcall's own [feeds](../reference/large-services.md), even from other datacenters. If the servers that own a service run Consul, or a token can't read all nodes, agents fall back to blocking queries. Each change then sends the whole instance list, except between two datacenters that run this version",
+      "Instead of Consul's streaming, agents receive changes through Rollcall's own [feeds](../deploy/sizing.md#large-services), even from other datacenters. If the servers that own a service run Consul, or a token can't read all nodes, agents fall back to blocking queries. Each change then sends the whole instance list, except between two datacenters that run this version",
     noDetector: BY_REQUESTS,
   },
   "agent-self": {

@@ -583,7 +583,7 @@ export const AGENTS: Rows = {
     noDetector: "It only affects new clusters",
   },
   "cloud-providers": {
-    subject: "[`retry_join` with `provider=…`](../deploy/cloud-auto-join.md)",
+    subject: "[`retry_join` with `provider=…`](../deploy/addresses.md#cloud-auto-join)",
     consul:
       "Consul also supports aliyun, hcp, linode, packet, scaleway, softlayer, tencentcloud, triton and vsphere. It logs the provider's arguments, including credentials",
     rollcall:
@@ -602,7 +602,7 @@ export const AGENTS: Rows = {
     consul:
       "Auto-join skips a missing AWS profile, half of a key pair or a kubeconfig file that it can't load, and uses the machine's identity. It ignores `~/.aws/config`",
     rollcall:
-      "Rollcall reads [`~/.aws/config`](../reference/aws-settings.md) too. If you have chosen an identity that it [can't use](../reference/cloud-providers.md), it reports an error that names the setting",
+      "Rollcall reads [`~/.aws/config`](../reference/cloud-providers.md#aws-settings) too. If you have chosen an identity that it [can't use](../reference/cloud-providers.md), it reports an error that names the setting",
     reason: "An agent must not act with an identity that you didn't choose",
     noDetector: "It depends on each agent's environment and home directory",
   },
@@ -634,7 +634,7 @@ export const AGENTS: Rows = {
     consul:
       "The agent gets the network interfaces from the kernel, and the default route from `ip`",
     rollcall:
-      "The agent uses other sources, but selects the same addresses, except in [a few cases](../reference/address-templates.md#differences-from-consul)",
+      "The agent uses other sources, but selects the same addresses, except in [a few cases](../deploy/addresses.md#differences-from-consul)",
     reason: "Node.js has no access to the kernel's netlink interface",
     noDetector: "It depends on each machine's interfaces",
   },

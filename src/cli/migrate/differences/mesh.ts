@@ -45,7 +45,7 @@ export const SERVICE_MESH = {
     subject: "Supported Envoy versions",
     consul: "Each release supports the Envoy versions that were current at the time",
     rollcall:
-      "Rollcall supports [the current versions](../mesh/envoy.md) and gives them [a slightly different configuration](../migrate/envoy-differences.md)",
+      "Rollcall supports [the current versions](../mesh/envoy.md) and gives them [a slightly different configuration](../migrate/differences.md#differences-in-envoys-configuration)",
     reason: "Older Envoy versions no longer receive security fixes",
     difference: [
       "Rollcall is tested with Envoy 1.36 to 1.40. Upgrade older versions when you migrate each node's agent.",
@@ -83,7 +83,7 @@ export const SERVICE_MESH = {
     subject: "Setting Envoy extensions, `envoy_*_json` or log files for a proxy",
     consul: "The token needs `service:write`",
     rollcall:
-      "To add or change these settings, the token [needs `mesh:write`](../reference/mesh-permissions.md)",
+      "To add or change these settings, the token [needs `mesh:write`](../reference/envoy-settings.md#service-mesh-permissions)",
     reason: "These settings can make a proxy run code and write files",
     difference: [
       "These settings keep working, but with ACLs you need mesh:write to add or change them. Grant that permission to the tokens that register these proxies or write these entries, because an agent that has left the cluster must register its proxies again.",
@@ -140,7 +140,7 @@ export const SERVICE_MESH = {
     noDetector: BY_LATER_WRITES,
   },
   "refused-entries": {
-    subject: "Config entries with [unsafe values](../migrate/refusals.md#config-entries)",
+    subject: "Config entries with [unsafe values](../migrate/differences.md#rejected-input-config-entries)",
     consul: "The servers accept them",
     rollcall: "The servers reject them",
     reason:

@@ -1,7 +1,6 @@
 /**
  * The table of all differences from Consul, of the limits, and of the conditions of a move.
- * `migrate check` runs its detectors, and docs/migrate/differences.md,
- * docs/migrate/envoy-differences.md and docs/migrate/compatibility.md show its rows. To add a
+ * `migrate check` runs its detectors, and docs/migrate/differences.md shows its rows. To add a
  * difference, add a row to a section.
  */
 import { ACCESS_CONTROL, TLS } from "./access.ts";

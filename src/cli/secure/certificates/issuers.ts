@@ -80,7 +80,7 @@ export async function readAuthority(
   const endMs = parseValidity(signer.validTo);
   if (endMs < clock.wallMs() + YEAR_MS) {
     stderr(
-      `Warning: the CA expires at ${secondsTimestamp(endMs)}, along with its certificates. Rotate it before then (docs/runbooks/replace-agent-ca.md).\n`,
+      `Warning: the CA expires at ${secondsTimestamp(endMs)}, along with its certificates. Rotate it before then (docs/runbooks/renew-certificates.md#rotate-the-agent-ca).\n`,
     );
   }
   return authority;

@@ -20,7 +20,7 @@ import { MESHES_PER_GROUP, randomMesh, type RandomMesh } from "./random-mesh.ts"
 const RECORDING = new URL("../../testdata/xds-1.16.json.br", import.meta.url);
 /**
  * A rule of an API gateway and a split of its service add the same header
- * (docs/migrate/envoy-differences.md).
+ * (docs/migrate/differences.md#differences-in-envoys-configuration).
  */
 const DIFFERENT_SEED = 297;
 /**

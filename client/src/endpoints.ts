@@ -5240,7 +5240,7 @@ export interface Peering {
   readonly DeletedAt?: string | null;
   /** Arbitrary key/value pairs. Informational only. */
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** The connection state: `PENDING` (the token hasn't been used yet), `ESTABLISHING`, `ACTIVE`, `FAILING`, `DELETING`, or `TERMINATED` (the peer has deleted the peering). */
+  /** The connection state: `PENDING` or `ESTABLISHING` (no connection since the last leader election), `ACTIVE`, `FAILING`, `DELETING`, or `TERMINATED` (the peer has deleted the peering). */
   readonly State: string;
   /** The peering's ID in the other cluster. Set only in the dialing cluster. */
   readonly PeerID?: string;

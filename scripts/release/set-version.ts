@@ -7,7 +7,13 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { VERSION } from "../../src/model/version.ts";
 
-const PAGES = ["README.md", "packaging/recover-pod.yaml", "client/README.md", "docs/**/*.md", "examples/**/*.{md,yaml}"];
+const PAGES = [
+  "README.md",
+  "packaging/recover-pod.yaml",
+  "client/README.md",
+  "docs/**/*.md",
+  "examples/**/*.{md,yaml}",
+];
 const MANIFESTS = ["package.json", "package-lock.json", "client/package.json", "ui/package.json"];
 
 /**

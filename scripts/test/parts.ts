@@ -213,7 +213,12 @@ export const PART_ROWS: readonly Row[] = [
   {
     name: "programs",
     files: ["test/interop/programs/"],
-    subjects: ["docs/develop/", "examples/clients/", ...sources("dns http server/endpoints"), ...APPS],
+    subjects: [
+      "docs/develop/",
+      "examples/clients/",
+      ...sources("dns http server/endpoints"),
+      ...APPS,
+    ],
   },
   { name: "ui", files: [UI], subjects: UI_SUBJECTS },
   ...["secure", "consul", "week"].map((setting) => ({

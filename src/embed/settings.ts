@@ -160,7 +160,7 @@ export interface Settings {
   /** Reloads the configuration within 10 seconds of a change to any configuration file. Default: false. */
   readonly auto_reload_config?: boolean;
   readonly autopilot?: {
-    /** Removes failed servers when a new server joins. Default: true. */
+    /** Removes a failed server if at least three voters would remain. Default: true. */
     readonly cleanup_dead_servers?: boolean;
     /** How late the leader's heartbeat can be before a server is considered unhealthy. Default: "200ms". */
     readonly last_contact_threshold?: string;

@@ -163,7 +163,10 @@ export const Session = stored(
 export type Session = Static<typeof Session>;
 export const ZERO_SESSION = zeroValue(Session);
 
-/** A `replicate` block in the configuration of servers (docs/datacenters/federation.md#kv-replication). */
+/**
+ * A `replicate` block in the configuration of servers
+ * (docs/datacenters/federation.md#kv-replication).
+ */
 export interface KvReplication {
   /** Prefix of the replicated keys. Cannot be empty, or overlap with that of another block. */
   readonly prefix: string;

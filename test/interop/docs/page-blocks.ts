@@ -45,7 +45,9 @@ interface MarkedCode {
  * their own.
  */
 export const isExamplePage = (path: string): boolean =>
-  /^(docs\/(?!runbooks\/).+|(client\/|examples\/|src\/raft\/)?README|README\.zh-CN)\.md$/.test(path);
+  /^(docs\/(?!runbooks\/).+|(client\/|examples\/|src\/raft\/)?README|README\.zh-CN)\.md$/.test(
+    path,
+  );
 
 /**
  * Whether a page needs the toolchains of several languages.

@@ -42,7 +42,11 @@ const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
   "generate nginx config from services": ["services/nginx"],
   "make sure only one copy of a cron job runs": ["kv/locks", "services/single-instance"],
   "log in with single sign-on": ["security/auth-methods"],
-  "what is different from Consul": ["migrate/differences", "get-started/comparison", "migrate/moving-from-consul"],
+  "what is different from Consul": [
+    "migrate/differences",
+    "get-started/comparison",
+    "migrate/moving-from-consul",
+  ],
   "how do I install it on ubuntu": ["deploy/installing"],
   "can I keep my existing consul data when switching": ["migrate/moving-from-consul"],
   "my service shows critical but it is running": ["runbooks/bad-check"],

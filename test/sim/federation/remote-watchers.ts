@@ -45,8 +45,8 @@ const CUTS_MS = [2000, 8000, 8000, 14_000, 20_000, 45_000];
 const FAULTS_MS = 20_000;
 const CHANGE_INTERVAL_MS = 1000;
 /**
- * The 10 s of docs/deploy/sizing.md#large-services, and the time that the last bytes before a cut can
- * need.
+ * The 10 s of docs/deploy/sizing.md#large-services, and the time that the last bytes before a cut
+ * can need.
  */
 const CUT_NOTICED_MS = 12_000;
 /** Gossip needs up to a minute to find a server again that it has marked as failed. */

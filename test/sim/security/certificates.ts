@@ -261,7 +261,10 @@ class CertificatesRun {
     for (const agent of agents) void agent.start();
   }
 
-  /** Replaces the authority of all files in the steps of docs/runbooks/renew-certificates.md#rotate-the-agent-ca. */
+  /**
+   * Replaces the authority of all files in the steps of
+   * docs/runbooks/renew-certificates.md#rotate-the-agent-ca.
+   */
   async #replaceAuthority(): Promise<void> {
     const previous = this.#authority;
     const next = this.#newAuthority();

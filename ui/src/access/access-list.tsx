@@ -102,7 +102,13 @@ function FirstAuthMethod() {
         title="No auth methods yet"
         text="Let people log in through your identity provider, and workloads with a JWT or a Kubernetes service account."
       >
-        <a class="button" href={manualHref("docs/security/auth-methods.md#log-in-to-the-web-ui-with-single-sign-on")} target="_blank">
+        <a
+          class="button"
+          href={manualHref(
+            "docs/security/auth-methods.md#log-in-to-the-web-ui-with-single-sign-on",
+          )}
+          target="_blank"
+        >
           Set up single sign-on
         </a>
       </Empty>

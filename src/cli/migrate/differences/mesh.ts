@@ -140,7 +140,8 @@ export const SERVICE_MESH = {
     noDetector: BY_LATER_WRITES,
   },
   "refused-entries": {
-    subject: "Config entries with [unsafe values](../migrate/differences.md#rejected-input-config-entries)",
+    subject:
+      "Config entries with [unsafe values](../migrate/differences.md#rejected-input-config-entries)",
     consul: "The servers accept them",
     rollcall: "The servers reject them",
     reason:

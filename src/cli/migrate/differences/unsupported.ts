@@ -146,7 +146,8 @@ export const NOT_IMPLEMENTED: Rows = {
     subject:
       "The certificate authority (CA) that signs [service certificates](../mesh/service-certificates.md)",
     consul: "The CA can be the built-in one, Vault, or AWS Private CA",
-    rollcall: "The CA can be the built-in one, [Vault or OpenBao](../mesh/service-certificates.md#vault-as-the-ca)",
+    rollcall:
+      "The CA can be the built-in one, [Vault or OpenBao](../mesh/service-certificates.md#vault-as-the-ca)",
     reason: "AWS Private CA is not implemented",
     blocker: [
       'Only the built-in CA and Vault are implemented. Switch to one of them with "consul connect ca set-config".',

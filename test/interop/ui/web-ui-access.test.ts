@@ -10,6 +10,7 @@ import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { editorText, openBrowser } from "./browser.ts";
 import { faultsOfLooks, LargeCluster } from "./large-cluster.ts";
+import { SETTING } from "./settings/setting.ts";
 
 const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
 
@@ -173,7 +174,8 @@ test("shows read-only forms to an auditor, and the missing permission to other t
     "acls/tokens",
     await cluster.createToken("auditor", 'acl = "read"'),
   );
-  await auditor.page.getByRole("row", { name: /^auditor.*used/ }).waitFor();
+  const name = SETTING === "consul" ? /^auditor.*usage unknown/ : /^auditor.*used/;
+  await auditor.page.getByRole("row", { name }).waitFor();
   expect(await faultsOfLooks(auditor, "tokens")).toEqual([]);
   await follow(auditor.page, "deploy");
   await auditor.page.getByText("To make changes, your token needs acl:write.").waitFor();

@@ -84,6 +84,19 @@ test.each(["light", "dark"] as const)(
   },
 );
 
+test("replaces colored text by typing, without a violation of the security policy", async () => {
+  await using opened = await visit("typed/app.yaml", "typed/app.yaml/edit");
+  const { page, editor, faults } = opened;
+  await page.getByRole("button", { name: /^Edit/ }).click();
+  await editor.locator(".cm-line span").first().waitFor();
+  await editor.press("Control+a");
+  await page.keyboard.type("pool: 20");
+  await page.keyboard.press("Shift+Home");
+  await page.keyboard.type("size: 30");
+  expect(await editorText(editor)).toBe("size: 30");
+  expect(faults).toEqual([]);
+});
+
 test("saves a broken value on request, and can be used with the keyboard alone", async () => {
   await using opened = await visit("shop/data", "shop/data/edit", { bypassCSP: true });
   const { page, editor, faults } = opened;

@@ -58,7 +58,8 @@ test("a new secure cluster serves the UI, which shows nodes without a login, but
   await main.getByRole("heading", { level: 1 }).waitFor();
   const strip = main.getByRole("region", { name: "Cluster" });
   await strip.getByText("Hidden from your token").first().waitFor();
-  expect(await strip.innerText()).toContain("1 of 1 visible node alive");
+  // The anonymous token may read all nodes, so none can be hidden.
+  expect(await strip.innerText()).toContain("1 of 1 node alive");
   await screenshot(page, "entry-secure");
   await page
     .getByRole("link", { name: /^Nodes/ })

@@ -15,6 +15,7 @@ import {
   runCheckId,
 } from "../../../src/status/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
+import { SETTING } from "./settings/setting.ts";
 import { startUiAgent } from "./settings/start-agents.ts";
 
 const PREFIX = "config/orders/";
@@ -136,7 +137,8 @@ test("shows a failed trial and ignored keys, but no problem for a planned restar
   await register(`applied ${note}`);
   await addFailingInstance(PLANNED_OUTPUTS.restarting);
   await using opened = await visit("overview");
-  await opened.card("Cluster").getByText("1 of 1 node alive").waitFor();
+  const nodes = SETTING === "consul" ? "2 of 2 nodes alive" : "1 of 1 node alive";
+  await opened.card("Cluster").getByText(nodes).waitFor();
   expect(await opened.page.getByRole("main").innerText()).not.toContain("orders is degraded");
   await screenshot(opened.page, "planned-restart");
 

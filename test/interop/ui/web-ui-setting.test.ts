@@ -13,12 +13,20 @@ import { startUiAgents } from "./settings/start-agents.ts";
 
 type Check = (page: Page, ui: string, agent: AgentProcess) => Promise<void>;
 
+/** The Cluster page names only the first certificate to expire, which can be one of the mesh. */
+const hasOwnCertificate = async (agent: AgentProcess): Promise<boolean> =>
+  /"Kind": ?"agent"/.test((await agent.request("/v1/operator/reports")).body);
+
 const CHECKS: Readonly<Record<Setting, Check>> = {
-  async plain(page, ui) {
+  async plain(page, ui, agent) {
+    expect(await hasOwnCertificate(agent)).toBe(false);
     await page.goto(`${ui}/cluster`);
-    await page.getByText("The servers do not use certificates").waitFor();
+    await page.getByText(/^The mesh .* expires in \d+ days$/).waitFor();
+    await page.goto(`${ui}/acls/tokens`);
+    await page.getByText("Anyone can read and change everything").waitFor();
   },
-  async secure(page, ui) {
+  async secure(page, ui, agent) {
+    expect(await hasOwnCertificate(agent)).toBe(true);
     await page.goto(`${ui}/cluster`);
     await page.getByText(/^The .* expires in \d+ days$/).waitFor();
     await page.goto(`${ui}/acls/tokens`);

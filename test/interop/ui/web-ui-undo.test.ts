@@ -9,7 +9,14 @@ import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { eventually, nextAddress, startCluster } from "../harness/index.ts";
 import { startMeshAgent } from "../mesh/mesh-agent.ts";
-import { editorText, openBrowser, openPage, screenshot, type CheckedPage } from "./browser.ts";
+import {
+  editorText,
+  openBrowser,
+  openPage,
+  screenshot,
+  SIZES,
+  type CheckedPage,
+} from "./browser.ts";
 
 const [HOME, AWAY] = [nextAddress(), nextAddress()];
 const ORIGIN = `http://${HOME}:8500`;
@@ -248,8 +255,7 @@ test("changes and deletes a peer's intention, and not the local one with its nam
   expect(await read()).toMatchObject([local, { Peer: "east", Action: "deny" }]);
   // The row gets the change a moment after the message, and Delete compares with the row.
   await button("Allow peer:east/web → peered").waitFor();
-  // The message can cover this button.
-  await button("Delete peer:east/web → peered").press("Enter");
+  await button("Delete peer:east/web → peered").click();
   await shows("Deleted the peer:east/web → peered intention");
 
   // This name would be stored as that of a local service, which looks like a peer's.
@@ -258,6 +264,31 @@ test("changes and deletes a peer's intention, and not the local one with its nam
   await shows("Couldn't change the peer:west/web → peered intention");
   expect(await read()).toMatchObject([local]);
 });
+
+test.each(["desktop", "phone"] as const)(
+  "lets the end of a page scroll above the messages on a %s",
+  async (size) => {
+    const Sources = Array.from({ length: 30 }, (_, at) => ({
+      Name: `app-${at}`,
+      Action: "allow" as const,
+    }));
+    await dc1.config.set({ Kind: "service-intentions", Name: size, Sources });
+    await page.setViewportSize(SIZES[size]);
+    await visit(`dc1/intentions?destination=${size}`);
+    for (const source of ["app-0", "app-1"]) {
+      await button(`Deny ${source} → ${size}`).click();
+      await shows(`Denied ${source} → ${size}`);
+    }
+
+    const overlapPx = `new Promise(requestAnimationFrame).then(() => {
+      scrollTo(0, document.documentElement.scrollHeight);
+      const boxOf = (selector) => document.querySelector(selector).getBoundingClientRect();
+      return boxOf(".page > :last-child").bottom - boxOf(".message").top;
+    })`;
+    expect(await page.evaluate<number>(overlapPx)).toBeLessThanOrEqual(0);
+    await dc1.config.delete("service-intentions", size);
+  },
+);
 
 test("warns before it saves an unknown protocol", async () => {
   await visit("dc1/config/service-defaults");

@@ -18,6 +18,7 @@ import {
   type CheckedPage,
 } from "./browser.ts";
 import { eventually } from "../harness/index.ts";
+import { SETTING } from "./settings/setting.ts";
 import { startUiCluster, type UiCluster } from "./ui-cluster.ts";
 
 /** The path of each page, and its heading in the cluster of ui-cluster.ts. */
@@ -39,7 +40,8 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   "create a key": ["dc1/kv/app/create", "New key"],
   changes: ["dc1/changes?filter=web-17&kind=health", "1 change in the last hour"],
   "no access control": ["dc1/acls/tokens", "Anyone can read and change everything"],
-  cluster: ["dc1/cluster", "Storage"],
+  // A leader that runs Consul has no storage quota.
+  cluster: ["dc1/cluster", SETTING === "consul" ? "Migration from Consul" : "Storage"],
   datacenters: ["dc1/datacenters", "dc1 needs attention"],
   peerings: ["dc1/peers", "No peerings yet"],
   preferences: ["dc1/preferences", "Appearance"],

@@ -1,7 +1,7 @@
 /** The messages in the corner of the window, with Undo. */
 import { X } from "lucide-static";
 import { signal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { isRunning, undoMessage, undoSourceOf } from "../api/action.ts";
 import { datacenter } from "../api/connection.ts";
 import { addMessage, dismiss, keyOf, messages, type Message } from "../api/messages.ts";
@@ -51,8 +51,10 @@ export const attributesOf = ({ source, outcome }: Message) => ({
 export function Messages() {
   const isInForm = ({ outcome, source }: Message): boolean =>
     outcome !== "done" && source !== undefined && inForms.value.includes(keyOf(source));
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => reserveRoom(box.current as HTMLElement), []);
   return (
-    <div class="messages" role="status">
+    <div ref={box} class="messages" role="status">
       {messages.value
         .filter((message) => !isInForm(message))
         .map((message) => (
@@ -60,6 +62,15 @@ export function Messages() {
         ))}
     </div>
   );
+}
+
+/** Keeps room below the page, so that the user can scroll to whatever the messages cover. */
+function reserveRoom(box: HTMLElement): () => void {
+  const observer = new ResizeObserver(() =>
+    document.documentElement.style.setProperty("--messages-height", `${box.offsetHeight}px`),
+  );
+  observer.observe(box);
+  return () => observer.disconnect();
 }
 
 function MessageBox({ message }: { readonly message: Message }) {

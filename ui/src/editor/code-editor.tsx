@@ -208,7 +208,7 @@ function createView(host: HTMLElement, text: string, onChange: (text: string) =>
     parent: root,
     ...exactConfig(text, [
       highlightSpecialChars(),
-      EditorView.domEventHandlers({ paste: pasteWholeText }),
+      EditorView.domEventHandlers({ paste: pasteWholeText, beforeinput: typeOverSelection }),
       EditorView.clipboardOutputFilter.of((copied, state) =>
         copied === state.doc.toString() ? exactText(state) : copied,
       ),
@@ -238,6 +238,19 @@ function pasteWholeText({ clipboardData }: ClipboardEvent, view: EditorView): bo
   const selection = { anchor: visibleText(text).length };
   const replacement = replaceText(state, text);
   view.dispatch({ ...replacement, selection, scrollIntoView: true, userEvent: "input.paste" });
+  return true;
+}
+
+/**
+ * Chromium would give the new text the color of the selected one, with an inline style that the
+ * content security policy forbids.
+ */
+function typeOverSelection({ inputType, data }: InputEvent, view: EditorView): boolean {
+  const { state } = view;
+  if (inputType !== "insertText" || !data || state.readOnly) return false;
+  if (state.selection.main.empty || view.composing) return false;
+
+  view.dispatch(state.replaceSelection(data), { scrollIntoView: true, userEvent: "input.type" });
   return true;
 }
 

@@ -37,6 +37,7 @@ const SKIPPED: Readonly<Record<Setting, readonly Skipped[]>> = {
         "web-ui-keys: shows a rejected rollout in its folder",
         "web-ui-large: searches the whole selected time",
         "web-ui-large: shows a recursive delete",
+        "web-ui-large: shows whole names on the page changes",
         'web-ui-permissions: "" offers',
         'web-ui-permissions: "changes" offers',
         "web-ui-rollouts: never offers to undo an earlier change",

@@ -71,7 +71,7 @@ export function LookupPage({ page }: { readonly page: Extract<Page, { name: "loo
       ...(near === "" ? {} : { near }),
     });
     const all = await client.peek().health.service(path, withoutIndex(options));
-    return { ...answer, value: lookupResult(answer.value as ExplainedInstances, all) };
+    return { ...answer, value: lookupResult(answer.value as ExplainedInstances, all, tag) };
   });
   const failover = useFailover(page.service);
 

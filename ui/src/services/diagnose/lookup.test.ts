@@ -57,6 +57,16 @@ test("says so if no instance has the tag", () => {
   expect(tagFinding("", none)).toBe("");
 });
 
+test("adds the instances without the tag that Consul's servers leave out", () => {
+  const all = [record("web1", ["v1"]), record("web2", ["v1"]), record("web3", ["V2"])];
+  const Excluded = [{ Node: "n1", ServiceID: "web1", Reasons: [{ Kind: "tag", Tag: "v2" }] }];
+  const { excluded } = lookupResult({ Instances: [], Excluded }, all, "v2");
+  expect(excluded.map(({ instance, reasons }) => [instance.id, ...reasons])).toEqual([
+    ["web1", "It does not have the v2 tag. Its tags: v1"],
+    ["web2", "It does not have the v2 tag. Its tags: v1"],
+  ]);
+});
+
 test("copies the result as text, with the addresses of excluded instances", () => {
   const Excluded = [{ Node: "n1", ServiceID: "web1", Reasons: [{ Kind: "tag", Tag: "v2" }] }];
   const all = [record("web1"), record("web2")];

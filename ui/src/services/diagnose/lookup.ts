@@ -43,13 +43,16 @@ export const usualLookup = (service: string): AskAs =>
  *
  * @param all the instances without any restriction: the explanation has no address of those that it
  *   excludes
+ * @param tag of the lookup, or ""
  */
 export function lookupResult(
   explained: ExplainedInstances,
   all: readonly CheckServiceNode[],
+  tag = "",
 ): LookupResult {
   const known = new Map(all.map(instanceOf).map((instance) => [instance.key, instance]));
-  const omitted = (explained.Excluded ?? []).flatMap(({ Node, ServiceID, Reasons }) => {
+  const exclusions = [...(explained.Excluded ?? []), ...unlistedWithoutTag(explained, all, tag)];
+  const omitted = exclusions.flatMap(({ Node, ServiceID, Reasons }) => {
     const instance = known.get(instanceKey(Node, ServiceID));
     // Deregistered between both requests.
     if (instance === undefined) return [];
@@ -68,6 +71,27 @@ export function lookupResult(
     truncation: rotated[0]?.reasons[0] ?? "",
     isDnsDenied: omitted.some(({ has }) => has("dns-token")),
   };
+}
+
+/** Consul's servers drop the instances without the tag, so the agent cannot list them. */
+function unlistedWithoutTag(
+  { Instances, Excluded }: ExplainedInstances,
+  all: readonly CheckServiceNode[],
+  Tag: string,
+) {
+  if (Tag === "") return [];
+  const listed = new Set([
+    ...(Instances ?? []).map(({ Node, Service }) => instanceKey(Node.Node, Service.ID)),
+    ...(Excluded ?? []).map(({ Node, ServiceID }) => instanceKey(Node, ServiceID)),
+  ]);
+  return all
+    .filter(({ Service }) => !Service.Tags?.some((one) => one.toLowerCase() === Tag.toLowerCase()))
+    .filter(({ Node, Service }) => !listed.has(instanceKey(Node.Node, Service.ID)))
+    .map(({ Node, Service }) => ({
+      Node: Node.Node,
+      ServiceID: Service.ID,
+      Reasons: [{ Kind: "tag", Tag }],
+    }));
 }
 
 function sentence(reason: Reason, { node, record: { Checks, Service } }: Instance): string {

@@ -9,10 +9,10 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { AgentProcess } from "../harness/index.ts";
 import { accessibilityFaults, openBrowser, openPage, screenshot, SIZES } from "./browser.ts";
 import { startUiAgent } from "./settings/start-agents.ts";
+import { setPolicyOfVisitors } from "./settings/visitors.ts";
 
 const ACLS = 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }';
 const WEAK_TOKEN = "5d0c1c1e-8f0a-4c59-9d53-0a6f3f1f7a11";
-const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
 
 /** Paths of Consul's UI and of earlier versions, by the breadcrumbs that their page starts with. */
 const OLD_PATHS: Readonly<Record<string, readonly string[]>> = {
@@ -60,7 +60,7 @@ beforeAll(async () => {
   await put("catalog/register", { Node: "hidden", Address: "10.0.0.1" });
   await put("acl/policy", { Name: "s1", Rules: 'node "s1" { policy = "read" }' });
   await put("acl/token", { SecretID: WEAK_TOKEN, Policies: [{ Name: "s1" }] });
-  await put(`acl/token/${ANONYMOUS_ID}`, { Policies: [{ Name: "s1" }] });
+  await setPolicyOfVisitors(origin, "s1");
 });
 afterAll(async () => {
   await browser?.close();

@@ -12,6 +12,7 @@ import { revisionOf, RUN_META, runCheckId } from "../../../src/status/index.ts";
 import { eventually } from "../harness/index.ts";
 import { openBrowser } from "./browser.ts";
 import { faultsOfLooks, LargeCluster } from "./large-cluster.ts";
+import { HAS_DEFAULT_TOKEN, setPolicyOfVisitors } from "./settings/visitors.ts";
 
 const FOLDER = "config/payments/";
 const limits = (size: number): string => `{\n  "max_amount": 5000,\n  "pool_size": ${size}\n}`;
@@ -346,12 +347,16 @@ test("warns that an export without a login can be incomplete", async () => {
     Name: "public",
     Rules: 'key "public/a" { policy = "read" }',
   });
-  await cluster.send("PUT acl/token/00000000-0000-0000-0000-000000000002", {
-    Policies: [{ Name: "public" }],
-  });
+  await setPolicyOfVisitors(new URL(cluster.urlOf("")).origin, "public");
   await using opened = await cluster.visit("kv/public/", "");
   const { page } = opened;
 
+  // An agent tells every token but the anonymous one that keys were left out.
+  if (HAS_DEFAULT_TOKEN) {
+    await click(page, "Export");
+    await page.getByText("Not exported: your token can't read all keys").waitFor();
+    return;
+  }
   await Promise.all([page.waitForEvent("download"), click(page, "Export")]);
   expect(await page.getByText(/^Exported/).innerText()).toContain("visible without logging in");
 });

@@ -21,6 +21,12 @@ import { eventually } from "../harness/index.ts";
 import { SETTING } from "./settings/setting.ts";
 import { startUiCluster, type UiCluster } from "./ui-cluster.ts";
 
+/** Connections without an intention follow the default policy of the ACLs. */
+const BY_DEFAULT =
+  SETTING === "secure"
+    ? { subject: "No service", object: "another", verb: "denies" }
+    : { subject: "Every service", object: "every other", verb: "allows" };
+
 /** The path of each page, and its heading in the cluster of ui-cluster.ts. */
 const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> = {
   overview: ["dc1/overview", "Problems"],
@@ -45,7 +51,10 @@ const PAGES: Readonly<Record<string, readonly [path: string, heading: string]>> 
   datacenters: ["dc1/datacenters", "dc1 needs attention"],
   peerings: ["dc1/peers", "No peerings yet"],
   preferences: ["dc1/preferences", "Appearance"],
-  intentions: ["dc1/intentions", "Every service can connect to every other, except as listed"],
+  intentions: [
+    "dc1/intentions",
+    `${BY_DEFAULT.subject} can connect to ${BY_DEFAULT.object}, except as listed`,
+  ],
   "missing page": ["dc1/nothing", "Page not found"],
 };
 
@@ -313,14 +322,15 @@ describe("web UI", () => {
     await page.getByRole("link", { name: "Intentions" }).click();
     const answer = (text: string): Promise<void> =>
       page.getByRole("heading", { name: text, exact: true }).waitFor();
-    await answer("Every service can connect to search");
+    const defaultReason = `No intention applies, and the default policy ${BY_DEFAULT.verb} it.`;
+    await answer(`${BY_DEFAULT.subject} can connect to search`);
     await page.getByLabel("Source", { exact: true }).fill("api");
     await page.getByRole("button", { name: "Deny", exact: true }).click();
     await answer("No, api is not allowed to connect to search");
     await page.getByRole("button", { name: "Allow api → search" }).click();
     await answer("Yes, api can connect to search");
     await page.getByRole("button", { name: "Delete api → search" }).click();
-    await page.getByText("No intention applies, and the default policy allows it.").waitFor();
+    await page.getByText(defaultReason).waitFor();
     await page
       .locator(".message")
       .getByRole("button", { name: "Undo", exact: true })
@@ -328,7 +338,7 @@ describe("web UI", () => {
       .click();
     await page.getByText("The api → search: allow intention applies.").waitFor();
     await page.getByRole("button", { name: "Delete api → search" }).click();
-    await page.getByText("No intention applies, and the default policy allows it.").waitFor();
+    await page.getByText(defaultReason).waitFor();
     expect(faults).toEqual([]);
   });
 

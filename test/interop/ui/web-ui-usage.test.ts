@@ -268,7 +268,10 @@ describe("usage in the web UI", () => {
     await using opened = await cluster.visit(`services/${HUB}`);
     const { page } = opened;
     await page.route(/v1\/usage\/graph/, async (route) => {
-      const report = (await (await route.fetch()).json()) as UsageReport;
+      // The page asks about one day, which the record of the `week` setting covers.
+      const url = new URL(route.request().url());
+      url.searchParams.set("since", "30d");
+      const report = (await (await route.fetch({ url: url.href })).json()) as UsageReport;
       await route.fulfill({ json: { ...report, Edges: [] } });
     });
     await page.reload();

@@ -6,6 +6,7 @@ import { dirname } from "node:path/posix";
 import type { SimAgent, SimWorld } from "../../../agent/simulation/world.testkit.ts";
 import { loadConfig } from "../../../config/index.ts";
 import { messageOf } from "../../../errors/index.ts";
+import { VERSION } from "../../../model/index.ts";
 import { noLogger, type Network } from "../../../platform/index.ts";
 import type { SimPlatform } from "../../../platform/sim/index.ts";
 import { openReloadSocket } from "../../agent/reload-socket.ts";
@@ -34,8 +35,10 @@ const CONFIG_FLAG = "-config-dir=/etc/rollcall.d";
  * Returns the bytes of an executable, which also serve as those of its package. The label `3.0.0`
  * stands for that release, which answers no requests and has no plan socket.
  */
-export const simExecutable = (label = "new", version = "3.0.0"): Uint8Array =>
-  Buffer.from(`${version} ${label}`);
+export const simExecutable = (
+  label = "new",
+  version = label === "3.0.0" ? label : VERSION,
+): Uint8Array => Buffer.from(`${version} ${label}`);
 
 const isOld = (executable: string): boolean => executable.endsWith(" 3.0.0");
 

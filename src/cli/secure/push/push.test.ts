@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { VERSION } from "../../../model/index.ts";
 import { simExecutable } from "../machine/sim-machine.testkit.ts";
 import { CLIENT, SERVERS, SimFleet } from "./testkit.ts";
 
@@ -29,7 +30,7 @@ test("brings bare machines to a cluster, and changes nothing when repeated", asy
   expect(await expectRefusal(fleet)).toContain("pass -yes");
 
   const output = await fleet.pushAll();
-  expect(output).toContain("server-1, server-2, server-3:\n  Install Rollcall 3.0.0\n");
+  expect(output).toContain(`server-1, server-2, server-3:\n  Install Rollcall ${VERSION}\n`);
   expect(output).toMatch(/Servers +ok +3 servers, tolerates 1 failure\nMembers +ok +4 alive/);
   expect(output).toMatch(/\n4 machines are up to date\.\n$/);
 
@@ -254,17 +255,19 @@ describe("-release", () => {
       expect(await fleet.push(["-dry-run"])).toMatchObject({ exitCode: 0 });
 
       await fleet.writeRelease("next");
-      const file = format ? "rollcall_3.0.0_amd64.deb" : "rollcall-3.0.0-linux-x64";
+      const file = format ? `rollcall_${VERSION}_amd64.deb` : `rollcall-${VERSION}-linux-x64`;
       await fleet.operator.write(`release/${file}`, "damaged");
       expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain("its checksum");
       await fleet.writeRelease("older", "2.9.0");
-      expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain("older than 3.0.0");
+      expect(await expectRefusal(fleet, "-yes", "-release=release")).toContain(
+        `older than ${VERSION}`,
+      );
 
       await fleet.writeRelease("next");
       const output = await fleet.pushAll("-release=release");
       expect(output).toMatch(/Saved secure\/backups\/dc1-\S+\.snap\.age\.\nRestarted server-/);
       for (const machine of fleet.machines.values()) {
-        expect(await machine.read(path)).toBe("3.0.0 next");
+        expect(await machine.read(path)).toBe(`${VERSION} next`);
         expect(machine.programs.some((one) => one.startsWith("dpkg "))).toBe(format === "deb");
       }
       expect(await fleet.push(["-dry-run", "-release=release"])).toMatchObject({ exitCode: 0 });
@@ -281,7 +284,7 @@ describe("-release", () => {
       expect(await fleet.push(["-yes", "-release=release"])).toMatchObject({ exitCode: 1 });
       return await fleet.at(fleet.starts.at(-1) ?? "").read("/usr/local/bin/rollcall");
     };
-    expect(await pushUntil(1)).toBe("3.0.0 new");
-    expect(await pushUntil(3)).toBe("3.0.0 next");
+    expect(await pushUntil(1)).toBe(`${VERSION} new`);
+    expect(await pushUntil(3)).toBe(`${VERSION} next`);
   });
 });

@@ -1,6 +1,7 @@
 /** Simulated machines that the operator's machine reaches through a simulated `ssh`. */
 import { expect } from "vitest";
 import { simWorld, type SimWorld } from "../../../agent/simulation/world.testkit.ts";
+import { VERSION } from "../../../model/index.ts";
 import type { Platform } from "../../../platform/index.ts";
 import { processPlatform, ProcessLifetime, type SimProcess } from "../../../platform/sim/index.ts";
 import type { CliHost } from "../../base/command.ts";
@@ -141,7 +142,7 @@ export class SimFleet implements AsyncDisposable {
   }
 
   /** Writes the directory `release`, with an executable and a package that have this label. */
-  async writeRelease(label: string, version = "3.0.0"): Promise<void> {
+  async writeRelease(label: string, version = VERSION): Promise<void> {
     const { disk } = this.operator.platform;
     const bytes = simExecutable(label, version);
     const names = [`rollcall-${version}-linux-x64`, `rollcall_${version}_amd64.deb`];

@@ -8,7 +8,12 @@ import type { Token } from "../acl/token-kind.ts";
 import { Failure, type CommandContext } from "../base/command.ts";
 import { AclConnection } from "./acl-connection.ts";
 import { quote } from "./cluster-files.ts";
-import { readNewestTime, TokenRecord, withNewestTime } from "./create-record.ts";
+import {
+  readNewestTime,
+  TokenRecord,
+  withNewestTime,
+  type TokenCreation,
+} from "./create-record.ts";
 import {
   AWAITS_TOKENS,
   readDirectory,
@@ -231,16 +236,21 @@ async function createMissingTokens(
 ): Promise<readonly WantedToken[]> {
   const { wanted, record, recreate = [], isRestored = false } = options;
   const policy = await acl.retry("creating the tokens", () => acl.findPolicy(DNS_POLICY.Name));
-  const createdAt = await acl.retry("creating the tokens", () => readCreationTimes(acl, wanted));
+  const createdAt = await acl.retry("creating the tokens", () => readCreations(acl, wanted));
   // Without any of the tokens, this can be an empty cluster that waits for a restore. With
   // their tokens, the agents would accept its answers.
   const isOwn = createdAt.size > 0;
   const newest = isOwn ? readNewestTime(policy?.Description ?? "") : undefined;
+  // Another copy of the directory has created the tokens, and may have created any missing one.
+  // A restore can't assume that, because its new servers need their tokens.
+  const isEarlyCopy = record.isEmpty && newest !== undefined && !isRestored;
+  const isOld = (one: WantedToken): boolean => one.isOld || isEarlyCopy;
   const isAllowed = (one: WantedToken): boolean => {
-    const fact = record.factOf(one.token.SecretID) ?? (one.isOld ? "existed" : "new");
+    const fact = record.factOf(one.token.SecretID) ?? (isOld(one) ? "existed" : "new");
     if (fact === "new" || recreate.some((name) => hasName(one, name))) return true;
     if (!isOwn) return isRestored && fact !== "revoked";
-    return typeof fact === "number" && fact > (newest ?? Infinity);
+    if (typeof fact !== "object" || policy === undefined) return false;
+    return fact.wallMs > (newest ?? Infinity) && fact.index > policy.ModifyIndex;
   };
 
   const missing: WantedToken[] = [];
@@ -250,44 +260,49 @@ async function createMissingTokens(
     const action = `creating the token for ${one.holder}`;
     const token = isAllowed(one) && (await acl.retry(action, () => create(context, acl, one)));
     // The clock of a new leader can be behind that of the previous one.
-    if (token) createdAt.set(SecretID, Math.max(creationTimeOf(token), (newest ?? 0) + 1));
+    if (token) createdAt.set(SecretID, creationOf(token, (newest ?? 0) + 1));
     else missing.push(one);
 
     // The restore of an older backup must not undo a revocation that is known.
-    if (!token && typeof fact === "number" && newest !== undefined) {
+    if (!token && typeof fact === "object" && newest !== undefined) {
       await record.add([[SecretID, "revoked"]]);
-    } else if (token ? typeof fact !== "number" : fact === undefined && one.isOld) {
+    } else if (token ? typeof fact !== "object" : fact === undefined && isOld(one)) {
       await record.add([[SecretID, "existed"]]);
     }
   }
   // A note that was deleted may have been later than all tokens that are left. A new note with
   // their time would make a revoked token look newer than a backup.
   const isNoteLost = isOwn && newest === undefined;
-  const times = missing.map(({ token }) => record.factOf(token.SecretID));
+  const facts = missing.map(({ token }) => record.factOf(token.SecretID));
   const known = [
     context.platform.clock.wallMs(),
-    ...times.filter((one) => typeof one === "number"),
+    ...facts.flatMap((fact) => (typeof fact === "object" ? fact.wallMs : [])),
   ];
   await recordTimes(acl, record, createdAt, isNoteLost ? Math.floor(Math.max(...known)) : 0);
   return missing;
 }
 
-const creationTimeOf = ({ CreateTime }: Pick<Token, "CreateTime">): number =>
-  Math.floor(wallMsOf(CreateTime));
+const creationOf = (
+  { CreateTime, CreateIndex }: Pick<Token, "CreateTime" | "CreateIndex">,
+  minWallMs = 0,
+): TokenCreation => ({
+  wallMs: Math.max(Math.floor(wallMsOf(CreateTime)), minWallMs),
+  index: CreateIndex,
+});
 
-/** Returns the times at which the existing ones of these tokens were created, by secret. */
-async function readCreationTimes(
+/** Returns when the existing ones of these tokens were created, by secret. */
+async function readCreations(
   acl: AclConnection,
   wanted: readonly WantedToken[],
-): Promise<Map<string, number>> {
+): Promise<Map<string, TokenCreation>> {
   const listed = new Map((await acl.listTokens()).map((token) => [token.SecretID, token]));
-  const times = new Map<string, number>();
+  const creations = new Map<string, TokenCreation>();
   for (const { SecretID } of wanted.map(({ token }) => token)) {
     // The list hides the secrets from a token that may only read.
     const token = listed.get(SecretID) ?? (await acl.findToken(SecretID));
-    if (token !== undefined) times.set(SecretID, creationTimeOf(token));
+    if (token !== undefined) creations.set(SecretID, creationOf(token));
   }
-  return times;
+  return creations;
 }
 
 /**
@@ -299,14 +314,16 @@ async function readCreationTimes(
 async function recordTimes(
   acl: AclConnection,
   record: TokenRecord,
-  createdAt: ReadonlyMap<string, number>,
+  createdAt: ReadonlyMap<string, TokenCreation>,
   minWallMs: number,
 ): Promise<void> {
-  const firstTimes = [...createdAt].map(([secret, wallMs]) => {
+  const firsts = [...createdAt].map(([secret, creation]) => {
     const fact = record.factOf(secret);
-    return [secret, typeof fact === "number" ? fact : wallMs] as const;
+    const first = typeof fact === "object" ? fact : creation;
+    // A cluster that was rebuilt with `snapshot restore` can issue lower indexes.
+    return [secret, { ...first, index: Math.min(first.index, creation.index) }] as const;
   });
-  const newest = firstTimes.reduce((latest, [, wallMs]) => Math.max(latest, wallMs), minWallMs);
+  const newest = firsts.reduce((latest, [, { wallMs }]) => Math.max(latest, wallMs), minWallMs);
   const isNoted = await acl.retry("recording the tokens", async () => {
     const policy = newest === 0 ? undefined : await acl.findPolicy(DNS_POLICY.Name);
     if (policy === undefined) return false;
@@ -314,7 +331,7 @@ async function recordTimes(
     await acl.updatePolicy({ ...policy, Description: withNewestTime(policy.Description, newest) });
     return true;
   });
-  await record.add(firstTimes.map(([secret, wallMs]) => [secret, isNoted ? wallMs : "existed"]));
+  await record.add(firsts.map(([secret, first]) => [secret, isNoted ? first : "existed"]));
 }
 
 /** Creates a token unless it exists. Returns undefined if one of its policies is missing. */

@@ -4,15 +4,27 @@
  * The directory records each token that has existed, with the time of its first creation. The
  * cluster records the latest such time, so each backup has that time too. A missing token with a
  * later time is newer than the restored backup. Any other was revoked, or may have been.
+ *
+ * An edit can bring back an earlier time too. But only a restore also brings back an earlier Raft
+ * index, so the cluster's record must have last changed before the token's creation.
  */
 import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { formatTime, parseTime, timeAt, wallMsOf } from "../../encoding/go/index.ts";
 import type { Disk } from "../../platform/index.ts";
 import { COMPLETE_RECORD_LINE, TOKEN_RECORD_FILE } from "./cluster-files.ts";
 import { readOptionalFile } from "./directory/index.ts";
 
-/** The time of a token's creation, in milliseconds since 1970, or what is known instead. */
-export type TokenFact = number | "existed" | "revoked";
+export interface TokenCreation {
+  /** In milliseconds since 1970. */
+  readonly wallMs: number;
+  readonly index: number;
+}
+/** A token's creation, or what is known instead. */
+export type TokenFact = TokenCreation | "existed" | "revoked";
+
+const suffixOf = (fact: TokenFact): string =>
+  typeof fact === "object" ? ` ${fact.wallMs} ${fact.index}` : fact === "revoked" ? " revoked" : "";
 
 const hashOf = (secret: string): string => createHash("sha256").update(secret).digest("hex");
 
@@ -28,8 +40,10 @@ export class TokenRecord {
     this.#disk = disk;
     this.#root = root;
     this.isComplete = text.includes(COMPLETE_RECORD_LINE);
-    for (const [, hash = "", fact] of text.matchAll(/([\da-f]{64})(?: (\d+|revoked)$)?/gm)) {
-      this.#facts.set(hash, fact === "revoked" ? fact : Number(fact) || "existed");
+    const lines = text.matchAll(/([\da-f]{64})(?: (?:(\d+) (\d+)|(revoked))$)?/gm);
+    for (const [, hash = "", time, index, revoked] of lines) {
+      const creation = time && { wallMs: Number(time), index: Number(index) };
+      this.#facts.set(hash, creation || (revoked ? "revoked" : "existed"));
     }
   }
 
@@ -41,16 +55,18 @@ export class TokenRecord {
     );
   }
 
+  get isEmpty(): boolean {
+    return this.#facts.size === 0;
+  }
+
   factOf(secret: string): TokenFact | undefined {
     return this.#facts.get(hashOf(secret));
   }
 
   /** Records facts, by secret. */
   async add(facts: readonly (readonly [secret: string, fact: TokenFact])[]): Promise<void> {
-    const changed = facts.filter(([secret, fact]) => this.factOf(secret) !== fact);
-    await this.#append(
-      changed.map(([secret, fact]) => `${hashOf(secret)}${fact === "existed" ? "" : ` ${fact}`}`),
-    );
+    const changed = facts.filter(([secret, fact]) => !isDeepStrictEqual(this.factOf(secret), fact));
+    await this.#append(changed.map(([secret, fact]) => hashOf(secret) + suffixOf(fact)));
     for (const [secret, fact] of changed) this.#facts.set(hashOf(secret), fact);
   }
 

@@ -15,6 +15,7 @@ import { updateRecord, writeFile } from "./directory/index.ts";
 
 const CREATE = "secure create-tokens -timeout=40s";
 const RESTORE = "backup restore -new-cluster -from=saved -timeout=40s";
+const DAY_MS = 86_400_000;
 const SUCCESS = { exitCode: 0 };
 const failure = (text: string) => ({ exitCode: 1, stderr: expect.stringContaining(text) });
 
@@ -102,6 +103,20 @@ describe("secure create-tokens", () => {
     await unmark(site);
     expect(await site.run(CREATE)).toMatchObject(failure("none of this directory's tokens"));
     expect(await site.run(`${CREATE} -recreate`)).toMatchObject(SUCCESS);
+  });
+
+  test("creates an empty cluster from files that are days old only with -new-cluster", async () => {
+    await using site = await initSecureWorld(1);
+    await site.clock.run(2 * DAY_MS);
+    await site.run("secure add-datacenter dc2 10.2.0.1");
+    const [server] = await bootAll(site, 1);
+    expect(await site.run(CREATE)).toMatchObject(failure("pass -new-cluster"));
+    expect(await hasLog(server)).toBe(false);
+
+    await site.boot("dc2-server-1");
+    expect(await site.run(`${CREATE} -new-cluster`)).toMatchObject(SUCCESS);
+    await unmark(site);
+    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
   });
 
   test("creates no empty cluster while the servers' backup location has a backup", async () => {
@@ -234,6 +249,21 @@ describe("PUT /v1/agent/cluster", () => {
 });
 
 describe("backup restore -new-cluster", () => {
+  test("works with an old, early copy, but creates no empty secondary datacenter", async () => {
+    await using site = await startSite(1);
+    await site.run("secure add-datacenter dc2 10.2.0.1");
+    await site.saveBackup(site.servers[0]);
+    site.servers[0].crash();
+    await unmark(site);
+    await site.clock.run(2 * DAY_MS);
+    const [server, secondary] = [await site.boot("server-1"), await site.boot("dc2-server-1")];
+    expect(await site.run(RESTORE)).toMatchObject(
+      failure("The files of dc2 are more than a day old"),
+    );
+    expect(await server.json("GET /v1/kv/color?raw")).toBe(1);
+    expect(await hasLog(secondary)).toBe(false);
+  });
+
   test("never serves an empty store, can be repeated, and leaves other clusters alone", async () => {
     await using site = await startSite(3);
     await site.saveBackup(site.servers[0]);
@@ -322,16 +352,36 @@ describe("backup restore -new-cluster", () => {
 });
 
 describe("the tokens after a restore", () => {
-  test("a revoked one stays deleted if the note in the DNS policy is lost", async () => {
-    await using site = await startSite(1);
-    const [server] = site.servers;
-    await site.clock.run(1000);
-    await site.run("secure add-client app-1");
-    const { token } = await site.findMachine("app-1");
+  async function revoke(site: SecureWorld, server: SimAgent, name: string): Promise<void> {
+    const { token } = await site.findMachine(name);
     const { body } = await server.call("GET /v1/acl/token/self", undefined, token);
     await server.json(`DELETE /v1/acl/token/${(JSON.parse(body) as Token).AccessorID}`);
-    const { ID, Name, Rules } = await server.json<Policy>("GET /v1/acl/policy/name/read-services");
-    await server.json(`PUT /v1/acl/policy/${ID}`, JSON.stringify({ Name, Rules }));
+  }
+
+  test("a revoked one stays deleted for a copy from before the cluster's creation", async () => {
+    await using site = await initSecureWorld(1);
+    await site.run("secure add-client app-1");
+    const early = await site.readAll();
+    const [server] = await bootAll(site, 1);
+    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
+    await revoke(site, server, "app-1");
+
+    for (const [path, text] of Object.entries(early)) await site.write(path, text);
+    for (const _ of [1, 2]) {
+      expect(await site.run(CREATE)).toMatchObject(failure("-recreate nodes/app-1"));
+    }
+  });
+
+  test.each(["lost", "reverted"])("a revoked one stays deleted if the note is %s", async (fate) => {
+    await using site = await startSite(1);
+    const [server] = site.servers;
+    const earlier = await server.json<Policy>("GET /v1/acl/policy/name/read-services");
+    await site.clock.run(1000);
+    await site.run("secure add-client app-1");
+    await revoke(site, server, "app-1");
+    const { ID, Name, Rules } = earlier;
+    const Description = fate === "lost" ? "" : earlier.Description;
+    await server.json(`PUT /v1/acl/policy/${ID}`, JSON.stringify({ Name, Rules, Description }));
 
     // Each run stands for an operator whose copy of the directory has not noticed the revocation.
     const record = await site.read("secure/operator/created-tokens");

@@ -6,13 +6,17 @@
  * asks the others, and refuses unless each of them answers that it is empty.
  */
 import { validateCreation } from "../../model/index.ts";
+import type { Platform } from "../../platform/index.ts";
+import { parseValidity } from "../../tls/index.ts";
 import { parseApiAddress, readApiConfig } from "../api/api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
+import { flag } from "../base/flags.ts";
 import { requireSameCluster } from "./acl-connection.ts";
 import { syncTokens, type TokenOptions } from "./agent-tokens.ts";
 import { httpsUrlOf } from "./cluster-files.ts";
 import { FirstServer, type NewBackup } from "./create-request.ts";
 import {
+  parseCertificates,
   readOptionalFile,
   serversOf,
   updateRecord,
@@ -27,23 +31,38 @@ import {
  */
 const UNFINISHED_RESTORE = "operator/unfinished-restore";
 
+/** The age up to which a datacenter's files count as new. Certificates are backdated an hour. */
+const NEW_FILES_MS = 25 * 3_600_000;
+
+export const newClusterFlag = flag(
+  "bool",
+  "new-cluster",
+  "Create an empty cluster even if its files are more than a day old.",
+);
+
 export interface Creation {
   readonly datacenter: string;
   /** A verified backup. Only with one can a datacenter be created a second time. */
   readonly backup?: NewBackup | undefined;
 }
 
+interface CreationOptions extends TokenOptions {
+  /** The datacenter that is created from a backup. */
+  readonly restore?: Creation | undefined;
+  /** Whether the operator has asked for an empty cluster. */
+  readonly allowsEmpty?: boolean;
+}
+
 /**
  * Creates the primary datacenter, the tokens and the other datacenters, as far as they are missing.
  * The command needs `connectionFlags`.
  *
- * @param options.restore the datacenter that is created from a backup
  * @throws {Failure} unless all of them exist in the end
  */
 export async function createDatacenters(
   context: CommandContext,
   directory: ClusterDirectory,
-  { restore, ...options }: TokenOptions & { readonly restore?: Creation | undefined } = {},
+  { restore, allowsEmpty = false, ...options }: CreationOptions,
 ): Promise<void> {
   const { root, primary, datacenters } = directory;
   if (restore !== undefined && serversOf(directory, restore.datacenter).length === 0) {
@@ -53,7 +72,7 @@ export async function createDatacenters(
 
   for (const datacenter of datacenters) {
     const backup = restore?.datacenter === datacenter ? restore.backup : undefined;
-    await createCluster(context, directory, { datacenter, backup });
+    await createCluster(context, directory, { datacenter, backup }, allowsEmpty);
     // The leader of a secondary datacenter needs its replication token.
     if (datacenter === primary) {
       await syncTokens(context, directory, { ...options, ...(backup && { isRestored: true }) });
@@ -68,10 +87,11 @@ export async function createDatacenters(
  *
  * @throws {Failure} if a server is missing, or if the datacenter needs a restore
  */
-export async function createCluster(
+async function createCluster(
   context: CommandContext,
   directory: ClusterDirectory,
   { datacenter, backup }: Creation,
+  allowsEmpty: boolean,
 ): Promise<void> {
   const { platform } = context;
   const { root, record, isUpgraded } = directory;
@@ -92,13 +112,37 @@ export async function createCluster(
   const path = `${root}/${UNFINISHED_RESTORE}`;
   const earlier = await readOptionalFile(platform.disk, path);
   const beforeRequest = async (): Promise<void> => {
-    if (backup !== undefined) await writeFile(platform.disk, path, backup.name);
+    if (backup !== undefined) return await writeFile(platform.disk, path, backup.name);
+    const doubt = allowsEmpty ? undefined : await validateAge(platform, directory, datacenter);
+    if (doubt !== undefined) throw new Failure(doubt);
   };
   await server.create(backup, beforeRequest);
   await updateRecord(platform, root, ({ created }) => ({
     created: [...new Set([...created, datacenter])],
   }));
   await server.waitForVoters(backup && (backup.isNamed ? [backup.name] : [backup.name, earlier]));
+}
+
+/**
+ * Returns why the operator must ask for an empty cluster. A copy of the directory from before the
+ * creation looks the same as a new directory, and servers that have lost their disks look new too.
+ * Only the age of the files tells a first installation from such a loss.
+ */
+export async function validateAge(
+  { disk, clock }: Platform,
+  directory: ClusterDirectory,
+  datacenter: string,
+): Promise<string | undefined> {
+  const { root, primary } = directory;
+  const path =
+    datacenter === primary
+      ? `${root}/operator/ca.pem`
+      : `${serversOf(directory, datacenter)[0]?.path}/tls/certificate.pem`;
+  const [oldest] = parseCertificates(await readOptionalFile(disk, path));
+  if (oldest === undefined || clock.wallMs() - parseValidity(oldest.validFrom) < NEW_FILES_MS) {
+    return undefined;
+  }
+  return `The files of ${datacenter} are more than a day old, so ${root} may be a copy from before its cluster was created. If you've lost that cluster, restore a backup (docs/runbooks/restore.md#after-losing-all-servers). To create an empty cluster, pass -new-cluster to rollcall secure push or rollcall secure create-tokens.`;
 }
 
 const isReadReplica = (setting: Machine["setting"]): boolean =>

@@ -3,7 +3,7 @@ import { checkArgumentCount, checkFlagOrder, Failure, type Command } from "../ba
 import { flag } from "../base/flags.ts";
 import { connectionFlags } from "./acl-connection.ts";
 import { tokensOf } from "./agent-tokens.ts";
-import { createDatacenters } from "./create-cluster.ts";
+import { createDatacenters, newClusterFlag } from "./create-cluster.ts";
 import { findClusterDirectory, readDirectory } from "./directory/index.ts";
 
 export const secureCreateTokens: Command = {
@@ -28,6 +28,7 @@ Usage: rollcall secure create-tokens [options] [NAME...]
       $ rollcall secure create-tokens -recreate app-1`,
   flags: [
     ...connectionFlags,
+    newClusterFlag,
     flag(
       "bool",
       "recreate",
@@ -48,7 +49,9 @@ Usage: rollcall secure create-tokens [options] [NAME...]
       );
     }
 
-    await createDatacenters(context, directory, { isRestored, recreate: context.args });
+    const { args: recreate, flags } = context;
+    const allowsEmpty = flags.bool("new-cluster") || (isRestored && recreate.length === 0);
+    await createDatacenters(context, directory, { isRestored, recreate, allowsEmpty });
     context.stdout("All agent tokens exist.\n");
     return 0;
   },

@@ -180,8 +180,9 @@ async function createClustersAndTokens(
   const restore = restored && { datacenter: restored.group.datacenter, backup: restored.backup };
   const directory = await readDirectory(context.platform.disk, root);
   const own = await withoutShellSettings(context, root);
+  const allowsEmpty = context.flags.bool("new-cluster");
   try {
-    await createDatacenters(own, { ...directory, datacenters }, { restore });
+    await createDatacenters(own, { ...directory, datacenters }, { restore, allowsEmpty });
     return [];
   } catch (error) {
     if (!(error instanceof Failure) || plans.some(({ isNew }) => isNew)) throw error;

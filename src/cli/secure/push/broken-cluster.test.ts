@@ -160,3 +160,13 @@ test("waits for a silent server only once", SLOW, async () => {
   await fleet.pushAll("server-1", "server-2");
   expect(clock.now() - startMs).toBeLessThan(20_000);
 });
+
+test("creates an empty cluster from files that are days old only with -new-cluster", async () => {
+  await using fleet = await SimFleet.bare([SERVERS[0]]);
+  await fleet.world.clock.run(2 * 86_400_000);
+  const before = await fleet.readEverything();
+  const { exitCode, stderr } = await fleet.push(["-yes", "-force"]);
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining("pass -new-cluster")]);
+  expect(await fleet.readEverything()).toEqual(before);
+  await fleet.pushAll("-new-cluster");
+});

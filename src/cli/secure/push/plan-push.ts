@@ -3,6 +3,7 @@ import { basename, dirname } from "node:path";
 import { parseBackupName } from "../../../server/backup/index.ts";
 import { readBackup, type VerifiedBackup } from "../../backup/restore.ts";
 import { Failure } from "../../base/command.ts";
+import { validateAge } from "../create-cluster.ts";
 import type { RemovedName } from "../directory/index.ts";
 import type { MachineFacts } from "../machine/requests.ts";
 import { formatParagraphs, formatTargets } from "./format-plan.ts";
@@ -116,7 +117,7 @@ export async function planPush(
   const datacenters: DatacenterPlan[] = [];
   for (const datacenter of candidates) {
     const name = datacenter.group.datacenter;
-    const lack = await validateCluster(datacenter, name === directory.primary);
+    const lack = await validateCluster(push, datacenter);
     // A secondary datacenter without a cluster must not keep a revocation from the others.
     if (lack !== undefined && name !== directory.primary && datacenter.backup === undefined) {
       skipped.push({ name, text: lack });
@@ -152,10 +153,10 @@ export async function knowsAllAgents({ context, directory }: Push, groups: reado
 }
 
 /** Returns why the datacenter would have no cluster in the end, or not the wanted one. */
-async function validateCluster(plan: DatacenterPlan, isPrimary: boolean) {
+async function validateCluster({ context, directory }: Push, plan: DatacenterPlan) {
   const { group, servers, clients, isNew, backup } = plan;
   if (group.servers.length === 0) {
-    const isNeeded = isPrimary || isNew || clients.length > 0;
+    const isNeeded = group.datacenter === directory.primary || isNew || clients.length > 0;
     return isNeeded ? "It has no servers. Run rollcall secure add-server." : undefined;
   }
 
@@ -168,6 +169,10 @@ async function validateCluster(plan: DatacenterPlan, isPrimary: boolean) {
   const targetOf = (node: string) => servers.find(({ machine }) => machine.node === node);
   const nodes = group.servers.map(({ node }) => node);
   if (isNew) {
+    if (backup === undefined && !context.flags.bool("new-cluster")) {
+      const doubt = await validateAge(context.platform, directory, group.datacenter);
+      if (doubt !== undefined) return doubt;
+    }
     const missing = nodes.filter((node) => !answering.includes(node) && !targetOf(node));
     if (missing.length === 0) return undefined;
     return `Creating its cluster needs all of its servers, but this push doesn't reach ${missing.join(", ")}.`;

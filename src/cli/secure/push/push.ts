@@ -8,6 +8,7 @@ import { flag } from "../../base/flags.ts";
 import { painterFor } from "../../output/terminal.ts";
 import { formatTopics } from "../../status/status.ts";
 import { requireSameCluster } from "../acl-connection.ts";
+import { newClusterFlag } from "../create-cluster.ts";
 import {
   directoryFlag,
   findClusterDirectory,
@@ -73,6 +74,7 @@ Usage: rollcall secure push [options] [NAME...]
       "Overwrite edits on the machines, and changes pushed from another copy of the directory. Also upgrade stopped servers without a backup, and give up on the removed machines that you name.",
     ),
     keyFileFlag,
+    newClusterFlag,
     flag("text", "release", "Upgrade to the release in this directory, after saving a backup.", {
       value: "directory",
     }),

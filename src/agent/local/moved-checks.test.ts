@@ -134,6 +134,30 @@ test("the catalog and transactions refuse to take a check from a service that st
   expect(await agent.checks()).toEqual(["one health critical"]);
 });
 
+test.each([
+  ["catalog", "catalog"],
+  ["catalog", "txn"],
+  ["txn", "catalog"],
+] as const)("only one of two concurrent writes gets a check's ID: %s, %s", async (...kinds) => {
+  await using agent = await start();
+  const node = { Node: "external", Address: "10.0.0.9" };
+  const write = (kind: "catalog" | "txn", ServiceID: string) => {
+    const Check = { Node: node.Node, CheckID: "health", Name: "h", ServiceID };
+    return kind === "txn"
+      ? agent.put("txn", [{ Check: { Verb: "set", Check } }])
+      : agent.put("catalog/register", { ...node, Check });
+  };
+  // A write that has failed must not keep the ID.
+  expect((await write(kinds[0], "missing")).body).toMatch(/[Uu]nknown service|Missing/);
+  for (const ID of ["one", "two"]) {
+    await agent.put("catalog/register", { ...node, Service: { ID, Service: ID } });
+  }
+
+  const [first, second] = await Promise.all([write(kinds[0], "one"), write(kinds[1], "two")]);
+  expect([first.status, second.status].filter((status) => status === 200)).toHaveLength(1);
+  expect(await agent.checks()).toEqual([`${first.status === 200 ? "one" : "two"} health critical`]);
+});
+
 test("the catalog never has a failed service without its check", async () => {
   await using agent = await start();
   await agent.register("one", DEAD);

@@ -2,7 +2,8 @@
  * The owners that records can get from commands in flight: proposed, but not applied yet. A write
  * is authorized before its command is proposed, and applied after all those commands. So it needs
  * the permissions for these owners, too: otherwise it could replace a record that another caller
- * creates meanwhile. Consul checks only the applied state.
+ * creates meanwhile. Consul checks only the applied state. `CheckOwners` needs the owners of checks
+ * even without ACLs.
  */
 import {
   foldCase,

@@ -111,7 +111,7 @@ export const catalogHandlers: Handlers<"Catalog"> = {
       throw refused(`${describeMissingId("check")} on node ${goQuote(request.Node)}`);
     }
     requireFewRepeatedTags(context.store.view(), service === null ? [] : [service], Checks);
-    const owners = new CheckOwners(context.store.view());
+    const owners = new CheckOwners(context);
     const taken = Checks.map((check) => owners.set(check)).find(Boolean);
     if (taken !== undefined && request.IsFromCaller) throw refused(taken);
 

@@ -96,6 +96,8 @@ export interface EndpointContext {
 
   readonly store: Store;
   readonly missedRestores: MissedRestores;
+  /** The services that checks can get from commands in flight. */
+  readonly pendingChecks: Pick<PendingOwners, "serviceIdsOfCheck">;
   /** Appends a command to the Raft log; resolves when it was applied to this server's store. */
   readonly apply: (command: Command, origin?: CommandOrigin) => Promise<ApplyResult>;
   readonly gates: Gates;

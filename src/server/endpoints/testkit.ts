@@ -199,6 +199,7 @@ export function endpointsUnderTest(
       pendingDelay: () => undefined,
     },
     agentTasks,
+    pendingChecks: { serviceIdsOfCheck: () => [] },
     acl: createAcl?.({ platform, store }),
     ca,
     peering,

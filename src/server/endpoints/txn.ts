@@ -77,7 +77,7 @@ export const txnHandlers: Handlers<"Txn"> = {
     }
 
     const applied = withoutIgnored(caller, Ops);
-    const owners = new CheckOwners(context.store.view());
+    const owners = new CheckOwners(context);
     const refusals = applied.flatMap((op) => {
       const What = unknownVerbOf(op) ?? partialIdFault(op) ?? takenCheckFault(owners, op);
       return What === undefined ? [] : { OpIndex: Ops.indexOf(op), What };

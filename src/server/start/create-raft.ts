@@ -301,14 +301,14 @@ export interface Writes {
 
 /** Returns the ways of a command from a handler or a leader routine into the log. */
 export function createWrites(
-  { platform: { clock }, config, metrics }: ServerSetup,
+  { platform: { clock }, metrics }: ServerSetup,
   { invalidations, pendingOwners, quota }: LocalState,
   { consensus, gates }: RaftParts,
 ): Writes {
   const timed = invalidations.track(
     metrics.timeApply((command, stamp) => consensus.apply(command, stamp)),
   );
-  const tracked = config.acl.enabled ? pendingOwners.track(timed) : timed;
+  const tracked = pendingOwners.track(timed);
   /**
    * Caches for one millisecond whether commands get stamps, because the feature gate examines all
    * servers.

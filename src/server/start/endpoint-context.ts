@@ -81,6 +81,7 @@ export function createEndpointContext(
 
     store: state.store,
     missedRestores,
+    pendingChecks: state.pendingOwners,
     apply: writes.applyWithinQuota,
     gates: raft.gates,
     history: raft.history,

@@ -51,8 +51,9 @@ Usage: rollcall history purge [options] [KEY]
     checkArgumentCount(args, 1);
     const [given, recurse] = [args[0], flags.bool("recurse")];
     const key = given?.replace(/^\//, "");
-    // An unset variable in a script must not widen the purge to the entire history.
-    if (recurse ? key === undefined : key === "") throw new Failure("Error! Missing KEY argument");
+    // An unset variable in a script must not widen the purge to all keys.
+    if (key === "" || (recurse && key === undefined))
+      throw new Failure("Error! Missing KEY argument");
 
     using api = await createApiClient(context);
     if (key === undefined) return await purgeEverything(context, api);
@@ -138,7 +139,7 @@ function requirePurged({ Servers }: PurgeStatus): void {
 }
 
 const nameOf = ({ key, recurse }: Target): string =>
-  inline(recurse ? (key === "" ? "all keys" : `the keys under ${key}`) : key);
+  inline(recurse ? `the keys under ${key}` : key);
 
 function describeCurrent(target: Target, count: number): string {
   if (count === 0) return "";

@@ -404,7 +404,8 @@ test("a token that may write the key can't purge it, and a missing key is refuse
   for (const query of ["", "key=", "recurse", "key=a&recurse=false"]) {
     expect((await server.call(`PUT /v1/history/purge?${query}`)).status, query).toBe(400);
   }
-  for (const line of ["history purge ", "history purge /", "history purge -recurse"]) {
+  for (const words of ["", "/", "-recurse", "-recurse ", "-recurse /"]) {
+    const line = `history purge ${words}`;
     expect((await run(server, line)).stderr, line).toContain("Missing KEY");
   }
   expect(await readChanges(server)).toEqual(["a 1"]);

@@ -1,4 +1,5 @@
 /** `rollcall run -no-register`: runs an app with its settings, and only reads from the cluster. */
+import { messageOf } from "../errors/index.ts";
 import { pause } from "../platform/index.ts";
 import { settingsOf, type Settings } from "../status/index.ts";
 import { AgentApi } from "./agent-api.ts";
@@ -42,6 +43,8 @@ export async function runUnregistered(given: RunOptions): Promise<AppEnd | undef
     const run: AppRun = new AppRun(await app.start(latest as Settings), options, () => {
       if (run.end !== undefined && run.stopLevel === "none") done.abort();
     });
+    // Replaced settings can be secrets, and no rollback needs them.
+    await app.prepare?.([]).catch((error: unknown) => log(`Warning: ${messageOf(error)}`));
     await waitForChange();
     await pause(platform.clock, QUIET_MS, signal);
     if (!signal.aborted) log("Restarting the app, because its settings have changed");

@@ -44,6 +44,20 @@ test("with -no-register, the app follows its settings and leaves no trace", asyn
   expect([wrapper.exitCode, await cluster.instances(), saved]).toEqual([37, [], undefined]);
 });
 
+test("with -no-register, replaced settings don't stay on the disk", async () => {
+  await using cluster = await startOrdersCluster();
+  const flags = ["-no-register", `-config=${PREFIX}`, "-config-dir=/settings"];
+  const wrapper = cluster.start({ flags });
+  for (const mode of ["v2", "v3"]) {
+    await cluster.clock.run(3000);
+    await cluster.set("mode", mode);
+  }
+  await cluster.clock.run(3000);
+
+  const stored = wrapper.options.machine.disk.list("/settings/..rollcall-run");
+  expect([wrapper.apps.length, await cluster.clock.until(stored)]).toEqual([3, []]);
+});
+
 test("with -no-register, a stop needs no drain", async () => {
   await using cluster = await startOrdersCluster();
   const wrapper = cluster.start({ flags: ["-no-register"] });

@@ -12,7 +12,7 @@ const MOVE_REPEATS_MAX = 10;
 
 export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Promise<PlanResult> {
   const { call } = plan;
-  const findLater = "index" in plan ? followLaterChanges(transport, plan) : () => [];
+  const later = "index" in plan ? followLaterChanges(transport, plan) : undefined;
   /** The writes that are still to be made, with the next one at the end. */
   const queue = plan.writes.toReversed();
   const [done, leftOut] = [[] as Write[], [...plan.leftOut]];
@@ -24,7 +24,7 @@ export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Pr
   try {
     for (let steps; (steps = queue.at(-1)) !== undefined;) {
       let changed = steps.filter(({ movedKey }) => movedKey && failedMoves.has(movedKey));
-      if (changed.length === 0) changed = await findLater(steps);
+      if (changed.length === 0 && later) changed = await later.findChanged(steps);
       isSent = changed.length === 0;
       if (isSent) changed = [...(await write(transport, steps, plan))];
       isSent = false;
@@ -50,6 +50,10 @@ export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Pr
       const rest = steps.filter((step) => !changed.includes(step));
       queue.splice(-1, 1, ...(rest.length > 0 ? [rest] : []));
       if (!plan.continues) break;
+    }
+    for (const step of (await later?.findDeleted(done)) ?? []) {
+      const text = "was restored, but another client deleted it during the undo";
+      leftOut.push(leaveOut(step, "changed", `${text}, so check whether it should exist`));
     }
   } catch (thrown) {
     error = thrown as Error;

@@ -6,7 +6,7 @@ import type { Transport } from "../transport.ts";
 import { countOf, isPending, type LeftOut, type PlanOptions, type UndoPlan } from "./plan.ts";
 import { ALL_ROWS, describeGap, laterChangesReader, textOf } from "./read-history.ts";
 import { readKeys, requireWritable } from "./read-keys.ts";
-import { describeLostLinks, requireAclUndo, restoreAcl } from "./undo-acl.ts";
+import { describeLinks, requireAclUndo, restoreAcl } from "./undo-acl.ts";
 import { CHANGED, undoAcl, undoEntry, undoKey, undoQuery, type UndoWrite } from "./undo-records.ts";
 import { describeExpired, hasExpired, hasInvalidBytes, planOf } from "./write-keys.ts";
 
@@ -134,7 +134,7 @@ export async function planRequests(
     ...plan.warnings,
     ...new Set(compared.flatMap((request) => request.warnings)),
     ...aclSteps.flatMap((step) => [
-      ...(step.current === undefined ? describeLostLinks(step, aclRows, textOf) : []),
+      ...(step.current === undefined ? describeLinks(step, aclRows, textOf) : []),
       ...(step.deletedPolicies ?? []).map(
         (policy) =>
           `The policy ${policy} of ${step.name} is deleted. It applies again if you also undo its deletion.`,

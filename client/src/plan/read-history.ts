@@ -3,7 +3,8 @@
  *
  * A record whose `ModifyIndex` is that of the request has not changed since, and check-and-set
  * keeps it so. A deleted record has no index: only the history shows that it was created and
- * deleted again, so that is read before each write.
+ * deleted again, so that is read before each write. It is read again after the last one, because
+ * the record can also come and go between a read and its write.
  */
 import type { HistoryPage, StateChange } from "../endpoints.ts";
 import { UndoError } from "../errors.ts";
@@ -31,8 +32,8 @@ export function describeGap(
 
 /**
  * Returns a function that reads the changes since its last call, at first since the request. Each
- * call returns those of `steps` whose records have changed, an ignored gap, and the changes of ACL
- * objects.
+ * call returns those of `steps` whose records have changed, those whose records were deleted, an
+ * ignored gap, and the changes of ACL objects.
  */
 export function laterChangesReader(
   transport: Transport,
@@ -52,7 +53,7 @@ export function laterChangesReader(
   let [after = 0] = requests;
 
   return async () => {
-    const [changed, aclRows] = [new Set<Write>(), [] as StateChange[]];
+    const [changed, deleted, aclRows] = [new Set<Write>(), new Set<Write>(), [] as StateChange[]];
     let gap: string | undefined;
     const query = { ...call, ...ALL_ROWS, after, prefix, kind: kinds.join() };
     for await (const page of kinds.length > 0 ? readHistoryPages(transport, query) : []) {
@@ -60,22 +61,40 @@ export function laterChangesReader(
       if (gap !== undefined && !isGapHarmless) throw new UndoError("gap", gap);
       for (const row of page.Changes ?? []) {
         const step = byId.get(idOf({ kind: row.Kind, name: row.Name, id: row.ID ?? "" }));
-        if (step !== undefined && row.Index > (step.request ?? 0)) changed.add(step);
+        if (step !== undefined && row.Index > (step.request ?? 0)) {
+          changed.add(step);
+          if (row.Action === "deleted") deleted.add(step);
+        }
         if (row.Kind === "acl") aclRows.push(row);
         after = Math.max(after, row.Index);
       }
     }
-    return { changed, gap, aclRows };
+    return { changed, deleted, gap, aclRows };
   };
 }
 
-/** Returns a function that returns the steps of the next write whose records have changed. */
+/** Follows the changes of other clients while an undo is applied. */
 export function followLaterChanges(transport: Transport, plan: UndoPlan) {
   const read = laterChangesReader(transport, plan.writes.flat(), plan);
-  const changed = new Set<Write>();
-  return async (steps: readonly Write[]): Promise<Write[]> => {
-    for (const step of (await read()).changed) changed.add(step);
-    return steps.filter((step) => changed.has(step));
+  const [changed, deleted] = [new Set<Write>(), new Set<Write>()];
+  const update = async (): Promise<void> => {
+    const later = await read();
+    for (const step of later.changed) changed.add(step);
+    for (const step of later.deleted) deleted.add(step);
+  };
+  return {
+    /** Returns the steps of the next write whose records have changed. */
+    async findChanged(steps: readonly Write[]): Promise<Write[]> {
+      await update();
+      return steps.filter((step) => changed.has(step));
+    },
+    /** Returns the steps that have created a record which was also deleted in the meantime. */
+    async findDeleted(done: readonly Write[]): Promise<Write[]> {
+      const created = done.filter(({ current }) => current === undefined);
+      // The writes were made, so a failed read only costs this report.
+      if (created.length > 0) await update().catch(() => {});
+      return created.filter((step) => deleted.has(step));
+    },
   };
 }
 

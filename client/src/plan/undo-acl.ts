@@ -110,13 +110,13 @@ export async function restoreAcl(
 }
 
 /**
- * Returns a warning for each token and role that had the deleted record, and was updated since.
- * Each update removes the links to deleted records. The undo does not add them again, because the
- * author of the update may have replaced them on purpose.
+ * Says that a deleted record applies to its tokens again, and returns a warning for each token and
+ * role that had it, and was updated since. Each update removes the links to deleted records. The
+ * undo does not add them again, because the author of the update may have replaced them on purpose.
  *
  * @param later the changes after the deletion, newest first
  */
-export function describeLostLinks(
+export function describeLinks(
   { name, id }: Readonly<{ name: string; id: string }>,
   later: readonly StateChange[],
   textOf: (row: StateChange) => string,
@@ -145,6 +145,7 @@ export function describeLostLinks(
       `${row.Name} was updated after the deletion, and so ${loss} ${name}. To add it again after the undo, run: rollcall acl ${command}`,
     );
   }
-  return [...warnings.values()];
+  const regained = `All tokens that had ${name} get its permissions back, unless they were updated since.`;
+  return [regained, ...warnings.values()];
 }
 const UNKNOWN: AclRecord = { ModifyIndex: 0 };

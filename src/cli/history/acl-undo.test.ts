@@ -112,6 +112,7 @@ test("a deleted policy returns with its ID, also after a restart, and its tokens
   + }
 
 This reverts 1 change from request N.
+All tokens that had policy/shop get its permissions back, unless they were updated since.
 Type "yes" to continue: Success! Reverted 1 change from request N
 exit 0`,
   );

@@ -321,7 +321,7 @@ export const TOOL_LIMITS = {
     value: 500 * MIB,
     unit: "bytes",
     reason:
-      "The size of the input to `rollcall kv import`. It's also limited to a quarter of the memory that the command can use. Export and import a larger tree one prefix at a time.",
+      "The size of the input to `rollcall kv import`. It's also limited to a quarter of the memory that the command can use, and to about one key for each KiB of that memory. Export and import a larger tree one prefix at a time.",
   },
   archive_size: {
     value: 50,

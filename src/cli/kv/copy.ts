@@ -83,8 +83,9 @@ async function transferKeys(context: CommandContext, job: "copy" | "move"): Prom
   const done = await applyPlan(planner, plan, (made) => `${verb} ${countKeys(made)} of ${total}`);
   stdout(`Success! ${verb} ${formatCount(countKeys(done), "key")} to: ${target}\n`);
   if (job === "move") {
+    const datacenter = flags.has("datacenter") ? `-datacenter=${flags.text("datacenter")} ` : "";
     stderr(
-      `The history still has the moved values under the old name. To erase them, run: rollcall history purge ${options.recurse ? "-recurse " : ""}${inline(source)}\n`,
+      `The history still has the moved values under the old name. To erase them, run: rollcall history purge ${datacenter}${options.recurse ? "-recurse " : ""}${inline(source)}\n`,
     );
   }
   return 0;

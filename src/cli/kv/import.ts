@@ -43,6 +43,9 @@ const decodeEntries = jsonDecoder(list(Entry), { unknown: "refuse" });
 const BATCH_ENTRIES = 64;
 /** A size that stays below the default of `limits.txn_max_req_len`. */
 const BATCH_MAX_CHARS = 400_000;
+/** The memory for decoding an entry, and each of its fields. Both include a reserve. */
+const ENTRY_BYTES = 400;
+const FIELD_BYTES = 200;
 
 export const kvImport: Command = {
   name: "kv import",
@@ -158,11 +161,10 @@ function decodeValue(key: string, value: string): Uint8Array {
 
 async function readEntries(argument: string, context: CommandContext): Promise<readonly Entry[]> {
   // The bytes, the text and the entries are in memory at the same time.
-  const maxBytes = Math.min(
-    TOOL_LIMITS.import_size.value,
-    Math.floor(context.platform.host.memoryLimitBytes / 4),
-  );
+  const { memoryLimitBytes } = context.platform.host;
+  const maxBytes = Math.min(TOOL_LIMITS.import_size.value, Math.floor(memoryLimitBytes / 4));
   const json = await readText(argument, context, "Error!", maxBytes);
+  requireRoom(json, memoryLimitBytes);
   try {
     return unmarshalJson(json, decodeEntries) ?? [];
   } catch (error) {
@@ -170,6 +172,20 @@ async function readEntries(argument: string, context: CommandContext): Promise<r
     if (!json.trimStart().startsWith("[")) context.setAdvice?.(adviceFor(argument));
     throw new Failure(`Cannot unmarshal data: ${withTypeNames(messageOf(error))}`);
   }
+}
+
+/** Estimates the memory of the entries, because Node crashes when its heap is full. */
+function requireRoom(json: string, limitBytes: number): void {
+  const countOf = (pattern: RegExp): number => {
+    let count = 0;
+    while (pattern.test(json)) count += 1;
+    return count;
+  };
+  const entryCount = countOf(/[[,]\s*\{/g);
+  if (entryCount * ENTRY_BYTES + countOf(/"\s*:/g) * FIELD_BYTES <= limitBytes) return;
+  throw new Failure(
+    `Error! The data has ${entryCount} keys, which is too many for this command's memory. Nothing was imported. Export and import one prefix at a time`,
+  );
 }
 
 /** Returns the advice for data that isn't a list. It omits the data, which can be secret. */

@@ -264,3 +264,40 @@ test("kv restore changes nothing and succeeds if it has already restored a delet
   for (const _ of ["first", "again"]) expect((await lab.run("kv restore a")).exitCode).toBe(0);
   expect(await lab.read()).toEqual({ a: "1" });
 });
+
+test("an undo says that another client has deleted a key just before it was restored", async () => {
+  await using lab = await startPlanLab();
+  await lab.put("a", 1);
+  await lab.call("DELETE", "kv/a");
+  const host: Partial<CliHost> = {
+    connectPlanner: async (send, clock) =>
+      connectPlanner(async (url, init) => {
+        const isWrite = typeof init.body === "string" && init.body.includes('"cas"');
+        for (const method of isWrite ? ["PUT", "DELETE"] : []) await lab.send(method, "kv/a", 2);
+        return send(url, init);
+      }, clock),
+  };
+
+  const result = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
+  expect(result).toEqual(failure(/key a was restored, but another client deleted it/));
+  expect(await lab.read()).toEqual({ a: "1" });
+});
+
+test("kv import refuses more keys than its memory holds, before it writes any", async () => {
+  const listOf = (length: number) =>
+    JSON.stringify(Array.from({ length }, (_, at) => ({ key: `{a}/${at}` })));
+  await using lab = await startPlanLab("", { fits: listOf(100), large: listOf(101) });
+  lab.platform.host.memoryLimitBytes = 60_000;
+
+  const refusal = failure(/101 keys, which is too many .*one prefix at a time/);
+  expect(await lab.run("kv import @/repo/large")).toEqual(refusal);
+  expect(await lab.read()).toEqual({});
+  expect((await lab.run("kv import @/repo/fits")).exitCode).toBe(0);
+});
+
+test("the advice after a move names the datacenter whose history has the values", async () => {
+  await using lab = await startPlanLab();
+  await lab.put("a", 1);
+  const { output } = await lab.run("kv mv -datacenter=dc1 a b");
+  expect(output).toContain("rollcall history purge -datacenter=dc1 a\n");
+});

@@ -110,6 +110,20 @@ test("-retry reaches its own prefix although another service names a folder abov
   expect(served().slice(0, 2)).toEqual(["crash", "crash"]);
 });
 
+test("a service that only claims to read the keys is named, and hides no rejection", async () => {
+  const { lab, sync, served } = await startOrders();
+  const Meta = { [RUN_META.prefixes]: PREFIX };
+  const Check = { CheckID: runCheckId("other"), TTL: "1h", Status: "passing" };
+  await lab.call("PUT", "agent/service/register", { Name: "other", Meta, Check });
+  expect(await sync("two")).toEqual(result(1, /can't see every instance[^]*Nothing was/));
+  expect(served()).toEqual(["one", "one"]);
+
+  const timedOut = await sync("two", "-wait -timeout=20s -token=root");
+  expect(timedOut).toEqual(result(1, /Timed out .* other: /));
+  expect(served()).toEqual(["two", "two"]);
+  expect(await sync("crash", "-wait -token=root")).toEqual(result(1, "Error! orders: rejected"));
+});
+
 test("counts its time limit from the last progress", async () => {
   const { clock, addInstance, sync } = await startOrders();
   for (let count = 0; count < 4; count += 1) addInstance();

@@ -52,8 +52,9 @@ Usage: rollcall history purge [options] [KEY]
     const [given, recurse] = [args[0], flags.bool("recurse")];
     const key = given?.replace(/^\//, "");
     // An unset variable in a script must not widen the purge to all keys.
-    if (key === "" || (recurse && key === undefined))
+    if (key === "" || (recurse && key === undefined)) {
       throw new Failure("Error! Missing KEY argument");
+    }
 
     using api = await createApiClient(context);
     if (key === undefined) return await purgeEverything(context, api);

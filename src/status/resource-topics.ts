@@ -152,7 +152,8 @@ function judgeExpiries(reports: readonly ServerReport[]): Findings {
   const expiries = reports
     .flatMap(({ Name, Expiries }) => (Expiries ?? []).map((expiry) => ({ ...expiry, Name })))
     .toSorted((a, b) => a.SecondsLeft - b.SecondsLeft)
-    .map(({ Kind, Subject, SecondsLeft, LifetimeSeconds, Name }) => {
+    // An agent of Rollcall 3.0 sends no `LifetimeSeconds`.
+    .map(({ Kind, Subject, SecondsLeft, LifetimeSeconds = 0, Name }) => {
       const [noun, leastDays, runbook] = CERTIFICATES[Kind as keyof typeof CERTIFICATES];
       const warningDays = Math.max(
         leastDays,

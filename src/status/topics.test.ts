@@ -300,3 +300,9 @@ test("tokens that were replicated at the same index are all named, the worst fir
     "critical Token b expires in 12 hours. Token a expires in 2 hours. Token c expires in 9 days",
   ]);
 });
+
+test("warns of a certificate whose lifetime the agent doesn't report", () => {
+  const facts = report({ Expiries: [{ Kind: "agent", Subject: "", SecondsLeft: 10 * 86_400 }] });
+  const topic = judge(facts).topics.find(({ Name }) => Name === "Certificates");
+  expect(topic?.Status).toBe("warning");
+});

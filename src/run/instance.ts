@@ -7,6 +7,7 @@ import { messageOf } from "../errors/index.ts";
 import { waitAtMost } from "../platform/index.ts";
 import {
   formatPrefixes,
+  formatRollback,
   PLANNED_OUTPUTS,
   processStateOf,
   RUN_META,
@@ -52,6 +53,8 @@ export class Instance implements Disposable {
   readonly #phase = new Phases(INSTANCE_STEPS, "waiting");
   /** The report of the last crash, until the app is healthy again. */
   #crashReport: string | undefined;
+  /** The report of the failed trial that has caused the last launch, if one has. */
+  #rollbackReport: string | undefined;
   #run: AppRun | undefined;
   #launching: Promise<void> | undefined;
   #hasPredecessor = false;
@@ -100,8 +103,10 @@ export class Instance implements Disposable {
    * started counts as one that has ended.
    *
    * @param saving resolves when the state file says what is about to happen
+   * @param failure why the last settings have failed. Such a restart is not a planned one
    */
-  launch(settings: Settings, saving?: Promise<void>): void {
+  launch(settings: Settings, saving?: Promise<void>, failure?: string): void {
+    this.#rollbackReport = failure === undefined ? undefined : formatRollback(failure);
     this.#launching = this.#replaceApp(settings, saving).then(() => {
       this.#launching = undefined;
       this.#onChange();
@@ -284,7 +289,7 @@ export class Instance implements Disposable {
     const failure = {
       waiting: this.#findFailure(),
       running: this.#findFailure(),
-      restarting: PLANNED_OUTPUTS.restarting,
+      restarting: this.#rollbackReport ?? PLANNED_OUTPUTS.restarting,
       "left-to-probes": undefined,
       stopping: PLANNED_OUTPUTS.stopping,
       crashed: this.#crashReport,
@@ -301,7 +306,7 @@ export class Instance implements Disposable {
   #findFailure(): string | undefined {
     const { platform, timeoutMs } = this.#options;
     const run = this.#run;
-    const starting = this.#crashReport ?? PLANNED_OUTPUTS.starting;
+    const starting = this.#crashReport ?? this.#rollbackReport ?? PLANNED_OUTPUTS.starting;
     if (run === undefined) {
       return platform.clock.now() - this.#createdAt < timeoutMs ? starting : NO_SETTINGS_OUTPUT;
     }

@@ -100,9 +100,9 @@ export class LocalAgent {
   }
 
   /** Makes the process check critical with this output, or passing without one. */
-  async updateProcessCheck(failure: string | undefined): Promise<void> {
+  async updateProcessCheck(failure: string | undefined, passingOutput = ""): Promise<void> {
     const Status = failure === undefined ? "passing" : "critical";
-    const body = JSON.stringify({ Status, Output: failure ?? "" });
+    const body = JSON.stringify({ Status, Output: failure ?? passingOutput });
     const path = runCheckId(this.#options.service.ID);
     await this.#api.request("PUT /v1/agent/check/update/:check", { path, body });
   }

@@ -11,7 +11,7 @@ import {
   type HealthCheck,
 } from "../model/index.ts";
 import { alignedDelayMs, pause, waitAtMost } from "../platform/index.ts";
-import { PLANNED_OUTPUTS, runCheckId } from "../status/index.ts";
+import { PLANNED_OUTPUTS, RECOVERED_OUTPUT, reportsFault, runCheckId } from "../status/index.ts";
 import { lacksPermission, type AgentApi } from "./agent-api.ts";
 import { PASSING, UNKNOWN, type AppRun, type Verdict } from "./app-run.ts";
 import { definitionOf, ownProbeId, probeIdsOf, type Meta } from "./definition.ts";
@@ -258,8 +258,9 @@ export class Registration implements Disposable {
     const mayUpdate = own !== undefined && (failure !== undefined || !isProbeMissing);
     const isRenewalDue = !isProbed && platform.clock.now() - this.#renewedAt >= RENEWAL_MS;
     const isSame = own?.Status === (failure === undefined ? "passing" : "critical");
-    if (mayUpdate && (!isSame || own.Output !== (failure ?? "") || isRenewalDue)) {
-      await agent.updateProcessCheck(failure);
+    const passingOutput = own !== undefined && followsFault(own) ? RECOVERED_OUTPUT : "";
+    if (mayUpdate && (!isSame || own.Output !== (failure ?? passingOutput) || isRenewalDue)) {
+      await agent.updateProcessCheck(failure, passingOutput);
       this.#renewedAt = platform.clock.now();
     }
     for (const { CheckID } of stale) await agent.deregisterCheck(CheckID);
@@ -374,3 +375,7 @@ function verdictOf(
   if (reason !== undefined) return { health: "failing", reason };
   return critical.length > 0 || probes.length < expectedCount ? UNKNOWN : PASSING;
 }
+
+/** Whether a process check that passes now does so after a fault, and not after a planned start. */
+const followsFault = ({ Status, Output = "" }: HealthCheck): boolean =>
+  Status === "critical" ? reportsFault(Output) : Output === RECOVERED_OUTPUT;

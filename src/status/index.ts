@@ -12,10 +12,13 @@ export * from "./member-faults.ts";
 export {
   byExplanation,
   formatCrash,
+  formatRollback,
   isPlannedCheck,
   PLANNED_MAX_MS,
   PLANNED_OUTPUTS,
   processStateOf,
+  RECOVERED_OUTPUT,
+  reportsFault,
   runCheckId,
 } from "./process-checks.ts";
 export * from "./read-facts.ts";

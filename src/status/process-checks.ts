@@ -18,6 +18,16 @@ export const PLANNED_OUTPUTS = {
   stopping: "[stopping] The app is stopping",
 } as const;
 
+/** Returns the output of a process check from a failed trial until the app is healthy again. */
+export const formatRollback = (reason: string): string =>
+  `Restarting, because new settings have failed: ${reason}`;
+
+/**
+ * The output of a process check that passes after a fault. The history records only changes of the
+ * status, so nothing else in it tells a restart that went wrong from a planned one.
+ */
+export const RECOVERED_OUTPUT = "The app has recovered from a failure";
+
 type ProcessState = keyof typeof PLANNED_OUTPUTS | "crashed" | "lost" | "failing";
 
 /** The longest restart that is no problem. A killed wrapper never reports the end of one. */
@@ -42,6 +52,10 @@ export function processStateOf(output: string): ProcessState {
   if (output.startsWith("TTL expired")) return "lost";
   return (STATE_WORD.exec(output)?.[1] as ProcessState | undefined) ?? "failing";
 }
+
+/** Whether the output of a critical process check reports a fault. A new check can have none. */
+export const reportsFault = (output: string): boolean =>
+  output !== "" && !(processStateOf(output) in PLANNED_OUTPUTS);
 
 export const withoutStateWord = (output: string): string => output.replace(STATE_WORD, "");
 

@@ -74,7 +74,7 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
   return {
     Summary: isMisleading
       ? ""
-      : overviewTitle({ ...overview, affectedCount }) + maintenanceNote(overview),
+      : overviewTitle({ ...overview, affectedCount }) + absenceNote(overview),
     Problems: [...doubts, ...problems],
     outcomeOf(name, id) {
       if (id.startsWith("services:denied/")) {
@@ -90,11 +90,21 @@ export function judgeServices(facts: Facts, expect: Expectations): Findings {
   };
 }
 
-/** Returns the end of the summary for the instances in maintenance, which are easy to forget. */
-function maintenanceNote({ all }: Overview): string {
-  let count = 0;
-  for (const { counts } of all.values()) count += counts.maintenance;
-  return count === 0 ? "" : ` (${count} ${count === 1 ? "instance" : "instances"} in maintenance)`;
+/**
+ * Returns the end of the summary for the instances that get no traffic, but are no problem.
+ * Maintenance is easy to forget, and a start may yet fail.
+ */
+function absenceNote({ all }: Overview): string {
+  const noteOf = (status: "maintenance" | "restarting", words: string): string[] => {
+    let count = 0;
+    for (const { counts } of all.values()) count += counts[status];
+    return count === 0 ? [] : [`${count} ${count === 1 ? "instance" : "instances"} ${words}`];
+  };
+  const notes = [
+    ...noteOf("maintenance", "in maintenance"),
+    ...noteOf("restarting", "starting or stopping"),
+  ];
+  return notes.length === 0 ? "" : ` (${notes.join(", ")})`;
 }
 
 /** Returns the health of a sidecar proxy, which the overview has only as a part of its service. */

@@ -52,6 +52,8 @@ export class RolloutMachine {
   #isReading = false;
   /** Whether the instance has failed a revision, and its app has not passed since. */
   #isGoingBack = false;
+  /** Why the settings of the last launch have failed, if they have. */
+  #failure: string | undefined;
   /** Since when no app has been running, while the instance decides what to start. */
   #idleSince: number | undefined;
   #now: number;
@@ -326,6 +328,7 @@ export class RolloutMachine {
     const failure = { reason, now: this.#now, random: this.#random() };
     this.progress = transitions.goBack(this.progress, failure, earlier);
     this.#isGoingBack = trial?.counts ?? false;
+    this.#failure = reason;
 
     const next = `Going back to ${this.progress.running?.revision}`;
     const line = `Warning: settings ${running?.revision} failed: ${reason}. ${next}`;
@@ -385,7 +388,8 @@ export class RolloutMachine {
 
   #launch(settings: Settings): void {
     this.#idleSince = undefined;
-    this.#effects.push({ kind: "launch", settings });
+    this.#effects.push({ kind: "launch", settings, failure: this.#failure });
+    this.#failure = undefined;
   }
 
   #readIfDue(): void {

@@ -36,8 +36,11 @@ export type Input =
   | Readonly<{ kind: "left-behind" }>;
 
 export type Effect =
-  /** Save the progress, drain and stop the app if it runs, and start it with these settings. */
-  | Readonly<{ kind: "launch"; settings: Settings }>
+  /**
+   * Save the progress, drain and stop the app if it runs, and start it with these settings.
+   * `failure` says why the app's last settings have failed, if they have.
+   */
+  | Readonly<{ kind: "launch"; settings: Settings; failure: string | undefined }>
   /** Read the service's instances consistently, and pass a `catalog` input in any case. */
   | Readonly<{ kind: "read-catalog" }>
   /** The app has ended, and no other settings are due, so the wrapper ends too. */

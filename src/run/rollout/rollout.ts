@@ -189,7 +189,7 @@ export class Rollout {
 
   #carryOut(effect: Effect, saving: Promise<void>): void {
     const { instance, onExit } = this.#parts;
-    if (effect.kind === "launch") instance.launch(effect.settings, saving);
+    if (effect.kind === "launch") instance.launch(effect.settings, saving, effect.failure);
     if (effect.kind === "read-catalog") void this.#readCatalog();
     if (effect.kind === "exit") onExit();
     if (effect.kind === "log") this.#options.log(effect.line);

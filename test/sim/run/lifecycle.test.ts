@@ -117,7 +117,7 @@ describe("a running instance", () => {
     await cluster.clock.run(2200);
     expect(await cluster.processCheck()).toMatchObject({
       Status: "passing",
-      Output: "",
+      Output: "The app has recovered from a failure",
       Notes: "",
     });
   });

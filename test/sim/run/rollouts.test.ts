@@ -6,7 +6,9 @@
  */
 import { describe, expect, test } from "vitest";
 import type { SimWrapper } from "../../../src/cli/run/testkit.ts";
+import { RECOVERED_OUTPUT } from "../../../src/status/index.ts";
 import { PREFIX, startOrders, type OrdersCluster } from "./orders-cluster.ts";
+import { statusOf } from "./status-of.ts";
 
 /** Longer than the longest pause between an instance's first and second trial, and that trial. */
 const SECOND_TRIAL_MS = 110_000;
@@ -114,6 +116,24 @@ describe("bad settings", () => {
     const { state, text } = await cluster.rollout();
     expect([state, text]).toEqual(["rejected", expect.stringMatching(reason)]);
     expect(await cluster.problems()).toEqual([text]);
+  });
+
+  test("show in the status while their trial is undecided", async () => {
+    await using cluster = await startOrders(2);
+    await beginTurn(cluster, "sick");
+    expect(await statusOf(cluster)).toContain("healthy (1 instance starting or stopping)");
+  });
+
+  test.each(["crash", "sick"])("in the %s mode cause no planned restart", async (mode) => {
+    await using cluster = await startOrders(1);
+    await beginTurn(cluster, mode);
+    const outputs = new Set<string | undefined>();
+    for (let count = 0; count < 100; count += 1) {
+      await cluster.clock.run(100);
+      outputs.add((await cluster.processCheck())?.Output);
+    }
+    const rollback = expect.stringMatching(/^Restarting, because new settings have failed: .*3/);
+    expect([...outputs].slice(-2)).toEqual([rollback, RECOVERED_OUTPUT]);
   });
 
   test("are forgotten after an undo, without a restart", async () => {

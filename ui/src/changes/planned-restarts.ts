@@ -4,6 +4,7 @@ import {
   instanceKey,
   isPlannedCheck,
   PLANNED_MAX_MS,
+  RECOVERED_OUTPUT,
   runCheckId,
 } from "../../../src/status/index.ts";
 import { parseTimeMs } from "../browser.ts";
@@ -77,7 +78,8 @@ function restartsOfInstance(instance: string, changes: readonly StateChange[]): 
     if (isCreated) failing.add(runCheckId(ServiceID));
 
     // An app that fails instead of starting makes the whole restart a failure.
-    const hasFailed = CheckID === runCheckId(ServiceID) && Status === "critical" && !isPlanned;
+    const isFault = Status === "critical" ? !isPlanned : change.Output === RECOVERED_OUTPUT;
+    const hasFailed = CheckID === runCheckId(ServiceID) && isFault;
     if (open !== undefined && hasFailed) restarts.pop();
     else if (open !== undefined && failing.size === 0) open.toMs = atMs;
     else continue;

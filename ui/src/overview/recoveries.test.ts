@@ -1,6 +1,11 @@
 import type { StateChange } from "@rollcall/client";
 import { expect, test } from "vitest";
-import { formatCrash, PLANNED_MAX_MS, PLANNED_OUTPUTS } from "../../../src/status/index.ts";
+import {
+  formatCrash,
+  PLANNED_MAX_MS,
+  PLANNED_OUTPUTS,
+  RECOVERED_OUTPUT,
+} from "../../../src/status/index.ts";
 import { formatTimeMs } from "../browser.ts";
 import { recoveriesOf, selectRecoveries } from "./recoveries.ts";
 
@@ -17,6 +22,7 @@ const EVENTS: Readonly<Record<string, Partial<StateChange>>> = {
   },
   crashes: { ...PROCESS, Before: "passing", Status: "critical", Output: formatCrash("ended", 1) },
   returns: { ...PROCESS, Before: "critical", Status: "passing" },
+  heals: { ...PROCESS, Before: "critical", Status: "passing", Output: RECOVERED_OUTPUT },
   resumes: { Before: "critical", CheckID: "_service_maintenance:a", Action: "deleted" },
 };
 
@@ -46,6 +52,7 @@ test.each([
   ["a restarts, a fails, a returns, a recovers", []],
   ["a restarts, b restarts, a returns, b returns", [{ wasDown: true, fromMs: 1, toMs: 2 }]],
   ["a restarts, b crashes, a returns, b returns", [{ wasDown: true, fromMs: 1, toMs: 2 }]],
+  ["a restarts, a heals", [{ wasDown: false, fromMs: 0, toMs: 1 }]],
   ["a crashes, a returns", [{ wasDown: false, fromMs: 0, toMs: 1 }]],
   ["a fails, a restarts, a recovers, a returns", [{ fromMs: 0, toMs: 3 }]],
   [

@@ -1,6 +1,12 @@
 /** Each instance's status over time, found by undoing the recorded changes from the present. */
 import type { HealthCheck, StateChange } from "@rollcall/client";
-import { instanceKey, statusOfChecks, type Status } from "../../../../src/status/index.ts";
+import {
+  instanceKey,
+  reportsFault,
+  runCheckId,
+  statusOfChecks,
+  type Status,
+} from "../../../../src/status/index.ts";
 import type { InstanceKey } from "../../navigation/routes.ts";
 import { parseTimeMs, wallMs } from "../../browser.ts";
 import { plannedRestartsOf, type PlannedRestart } from "../../changes/planned-restarts.ts";
@@ -8,8 +14,11 @@ import type { PresentHealth } from "./health-steps.ts";
 
 export interface PresentChecks extends Omit<PresentHealth, "critical"> {
   /** The checks of the instances, and the failing checks of all nodes. */
-  readonly checks: readonly Pick<HealthCheck, "Node" | "CheckID" | "ServiceID" | "Status">[];
+  readonly checks: readonly Check[];
 }
+
+type Check = Pick<HealthCheck, "Node" | "CheckID" | "ServiceID" | "Status"> &
+  Partial<Pick<HealthCheck, "Output">>;
 
 /** A time with one status. `toMs` is infinite if the status still holds. */
 export type Period = Readonly<{ fromMs: number; toMs: number; status: Status }>;
@@ -45,7 +54,14 @@ export function lanesOf(
   );
   if (all.size > LANES_MAX) return undefined;
 
-  const restarts = plannedRestartsOf(recorded, wallMs());
+  // The history doesn't show that a restart has gone wrong until it ends.
+  const faulty = present.checks
+    .filter(({ CheckID, ServiceID }) => CheckID === runCheckId(ServiceID))
+    .filter(({ Status, Output = "" }) => Status === "critical" && reportsFault(Output))
+    .map(({ Node, ServiceID }) => instanceKey(Node, ServiceID));
+  const restarts = plannedRestartsOf(recorded, wallMs()).filter(
+    ({ instance, toMs }) => toMs < Infinity || !faulty.includes(instance),
+  );
   return [...all.values()]
     .toSorted((a, b) => a.id.localeCompare(b.id) || a.node.localeCompare(b.node))
     .map((instance) => {

@@ -1,6 +1,7 @@
 /**
  * Compares the open problems with those that a receiver has accepted, and returns the next message.
- * There is no queue: after a failed delivery, the next comparison uses the newest state.
+ * There is no queue: after a failed delivery, the next comparison uses the newest state, and the
+ * problems that have opened since.
  */
 import type { ClusterVerdict, Level } from "../../status/index.ts";
 import {
@@ -22,6 +23,9 @@ const REPEAT_MS = 4 * 3_600_000;
 /** How long a new sender waits for the outages of a crash loop to add up. */
 const CRASH_LOOP_WAIT_MS = 10 * 60_000;
 
+/** Bounds the memory of a receiver that fails for months, while services come and go. */
+const UNSENT_MAX = 1000;
+
 /** A topic that the sender cannot read is urgent too, because it can hide a critical problem. */
 const isUrgent = ({ id, level }: ShownProblem): boolean =>
   level === "critical" || isBlindSpot(id, level);
@@ -33,9 +37,11 @@ export interface OpenProblem extends ShownProblem {
   readonly sinceMs: number;
   /** The time of the last message about the problem. */
   readonly sentAtMs: number;
+  /** When the problem was last open, if no message about it has been delivered. */
+  readonly unsentAtMs?: number;
 }
 
-/** The open problems that a receiver has been told, by their IDs. */
+/** The open problems that a receiver has been told, or that it has missed, by their IDs. */
 export type Accepted = ReadonlyMap<string, OpenProblem>;
 
 /**
@@ -91,7 +97,8 @@ export function nextMessage(
     const state = changeOf(problem, accepted.get(problem.id)) ?? (isRepeated ? "open" : undefined);
     if (state === undefined) continue;
     lines.push(lineOf(problem, state, atMs));
-    next.set(problem.id, { ...problem, sentAtMs: atMs });
+    const { unsentAtMs: _unsentAtMs, ...sent } = problem;
+    next.set(problem.id, { ...sent, sentAtMs: atMs });
   }
   for (const problem of accepted.values()) {
     if (!open.has(problem.id)) lines.push(endingOf(problem, comparison));
@@ -102,6 +109,22 @@ export function nextMessage(
   const kind = isSummary ? "summary" : hasChanges ? "change" : "reminder";
   const sorted = lines.toSorted((a, b) => rankOf(a) - rankOf(b));
   return { message: { kind, lines: sorted, openCount: open.size }, accepted: next };
+}
+
+/**
+ * Adds the problems that are new to a receiver whose deliveries fail. It then learns of them later,
+ * even if they have ended by then.
+ */
+export function withUnsent(comparison: Comparison): Accepted {
+  const { accepted, observation } = comparison;
+  const next = new Map(accepted);
+  for (const [id, problem] of openProblemsOf(comparison)) {
+    const hasRoom = next.has(id) || next.size < UNSENT_MAX;
+    if (hasRoom && changeOf(problem, accepted.get(id)) === "new") {
+      next.set(id, { ...problem, unsentAtMs: observation.atMs });
+    }
+  }
+  return next;
 }
 
 /**
@@ -154,7 +177,7 @@ function openProblemsOf({ observation, selection, streaks, accepted }: Compariso
 }
 
 function changeOf(now: OpenProblem, known: OpenProblem | undefined): Line["state"] | undefined {
-  if (now.level === known?.level) return undefined;
+  if (now.level === known?.level) return known.unsentAtMs === undefined ? undefined : "new";
   return known?.level === "critical" ? "lowered" : "new";
 }
 
@@ -162,7 +185,10 @@ function changeOf(now: OpenProblem, known: OpenProblem | undefined): Line["state
 function endingOf(known: OpenProblem, { observation, selection }: Comparison): Line {
   const { verdict, atMs } = observation;
   const { state, ...now } = describeOutcome(verdict, known, selection);
-  return lineOf({ ...known, ...now }, state, atMs);
+  if (known.unsentAtMs === undefined) return lineOf({ ...known, ...now }, state, atMs);
+
+  const text = `${now.text.replace(/\.$/, "")}. Not delivered earlier: ${known.text}`;
+  return lineOf({ ...known, ...now, text }, state, known.unsentAtMs);
 }
 
 function describeOutcome(
@@ -195,7 +221,7 @@ function describeOutcome(
 }
 
 function lineOf(problem: OpenProblem, state: Line["state"], atMs: number): Line {
-  const { sinceMs, sentAtMs: _sentAtMs, ...shown } = problem;
+  const { sinceMs, sentAtMs: _sentAtMs, unsentAtMs: _unsentAtMs, ...shown } = problem;
   return { ...shown, state, ageMs: atMs - sinceMs };
 }
 

@@ -403,8 +403,25 @@ describe("failures and abuse", () => {
     receiver.respond = (response) => void response.end();
     const newest = (await server.pass(90)).at(-1);
     expect(newest).toContain("CRITICAL cart");
-    expect(newest).not.toContain("shop");
+    expect(newest).toContain(
+      "RESOLVED shop: 1 of 1 healthy. Not delivered earlier: shop: 0 of 1 healthy. Check: ready, after 6 min",
+    );
     expect(await countFailures()).toBe("0");
+  });
+
+  test("a problem that opens and ends while deliveries fail is sent once, with its own age", async () => {
+    await using server = await startServer();
+    server.receiver.respond = (response) => void response.writeHead(503).end();
+    await server.register("shop", "critical");
+    await server.pass(60);
+    await server.write("PUT catalog/deregister", { Node: "a" });
+    await server.pass(600);
+
+    server.receiver.respond = (response) => void response.end();
+    expect(await server.pass(200)).toEqual([
+      `Rollcall dc1: no open problems (from s1)
+GONE shop: no instances are registered. Not delivered earlier: shop: 0 of 1 healthy. Check: ready, after 2 min`,
+    ]);
   });
 
   test("an error in a response with status 200 is a failure", async () => {

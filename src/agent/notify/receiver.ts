@@ -11,7 +11,7 @@ import { backoffMs, pause, SerialQueue, type Logger } from "../../platform/index
 import { FORMATS, type Format } from "./formats.ts";
 import { NAMED_MAX } from "./message-text.ts";
 import type { Origin } from "./ui-links.ts";
-import { nextMessage, type Accepted, type Message } from "./next-message.ts";
+import { nextMessage, withUnsent, type Accepted, type Message } from "./next-message.ts";
 import { advanceStreaks, NO_STREAKS, type Observation, type Streaks } from "./open-problems.ts";
 import {
   callWebhook,
@@ -92,6 +92,9 @@ export class Receiver implements Disposable {
     const { streaks, accepted } = progress;
     progress.observation = observation;
     progress.streaks = advanceStreaks(streaks, observation, this.config, accepted);
+    if (progress.lastDelivery === "failed") {
+      progress.accepted = withUnsent({ ...progress, selection: this.config });
+    }
 
     const isWaiting = this.#options.platform.clock.now() < progress.retryAtMs;
     if (progress.isDelivering || isWaiting || this.#dueMessage(progress) === undefined) return;

@@ -56,7 +56,7 @@ securityContext:
 - { name: CONSUL_TLS_SERVER_NAME, value: "{{ .role }}.{{ .root.Values.datacenter }}.{{ .root.Values.domain }}" }
 {{- end }}
 
-{{/* The configuration of an agent. Kubernetes replaces $(NAME) with the value of a variable, and the start script @NAME@. */}}
+{{/* The configuration of an agent. The start script replaces @NAME@, and $(NAME) with the value of a variable. */}}
 {{- define "rollcall.config" -}}
 {{- $values := .root.Values -}}
 datacenter: {{ $values.datacenter | quote }}
@@ -118,7 +118,10 @@ cache: { persist: 24h }
 {{- if $isServer }}{{ $_ := set $keys "MANAGEMENT_TOKEN" "management-token" }}{{ end -}}
 metadata:
   labels: {{- include "rollcall.labels" . | nindent 4 }}
-  annotations: {{ toJson .values.podAnnotations }}
+  {{- /* Kubernetes replaces no pod when a Secret changes. */}}
+  {{- $checksum := dict }}
+  {{- if .values.config }}{{ $checksum = dict "checksum/config" (include "rollcall.mergedConfig" . | sha256sum) }}{{ end }}
+  annotations: {{ merge $checksum (.values.podAnnotations | default dict) | toJson }}
 spec:
   {{- include "rollcall.pod" . | nindent 2 }}
   {{- if not $isServer }}
@@ -167,7 +170,12 @@ spec:
         {{- include "rollcall.secretVariables" (dict "root" .root "keys" $keys) | indent 8 }}
         {{- include "rollcall.commandVariables" (dict "root" .root "role" .role "host" "127.0.0.1") | nindent 8 }}
         - name: AGENT_CONFIG
+          {{- if .values.config }}
+          valueFrom:
+            secretKeyRef: { name: {{ .root.Release.Name }}-{{ .role }}-config, key: agent.json }
+          {{- else }}
           value: {{ include "rollcall.mergedConfig" . | quote }}
+          {{- end }}
       ports:
         - { name: https, containerPort: 8501 }
         - { name: grpc, containerPort: 8503 }

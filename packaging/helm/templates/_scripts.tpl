@@ -36,7 +36,9 @@ agent=$(server_token "$node")
 {{ include "rollcall.loginLoop" . }}
 {{- end }}
 echo "$recovery" >/dev/shm/recovery-token
-printf '%s' "$AGENT_CONFIG" | sed "s/@NODE@/$node/; s/@RECOVERY_TOKEN@/$recovery/; s/@AGENT_TOKEN@/$agent/" >/dev/shm/agent.json
+# Kubernetes replaces no variables in a value from a Secret.
+config=$(jq -nr 'reduce (env | keys[]) as $name (env.AGENT_CONFIG; split("$" + "(" + $name + ")") | join(env[$name]))')
+printf '%s' "$config" | sed "s/@NODE@/$node/; s/@RECOVERY_TOKEN@/$recovery/; s/@AGENT_TOKEN@/$agent/" >/dev/shm/agent.json
 exec consul agent -data-dir=/consul/data -config-dir=/consul/config -config-file=/dev/shm/agent.json
 {{- end }}
 

@@ -66,9 +66,23 @@ describe("the rendered chart", { tags: ["helm"] }, () => {
       ["public_keys={age1a}", '"public_keys":["age1a"]'],
       ["encrypt=false", '"encrypt":false'],
     ] as const) {
-      const servers = JSON.stringify((await renderWith(setting))("StatefulSet"));
+      const servers = JSON.stringify((await renderWith(setting))("Secret"));
       expect(servers.replaceAll("\\", "")).toContain(`"backup":{${json},"s3":"s3://bucket"}`);
     }
+  });
+
+  test("keeps an agent's settings in a Secret, and replaces its pods when they change", async () => {
+    const renderWith = (token: string) =>
+      render(
+        `existingSecret=own,servers.config.notify.token=${token},clients.enabled=true,clients.dataHostPath=none,clients.config.acl.tokens.default=${token}`,
+      );
+    const [first, second] = [await renderWith("s3cr3t"), await renderWith("other")];
+    for (const kind of ["StatefulSet", "DaemonSet", "Deployment"]) {
+      expect(JSON.stringify(first(kind))).not.toContain("s3cr3t");
+    }
+    for (const kind of ["StatefulSet", "DaemonSet"]) expect(first(kind)).not.toEqual(second(kind));
+    const secret = { stringData: { "agent.json": expect.stringContaining("s3cr3t") } };
+    expect(first("Secret").filter((one) => "stringData" in one)).toMatchObject([secret, secret]);
   });
 
   test("has no Secret if one exists, and uses the given class of volumes", async () => {

@@ -30,6 +30,8 @@ interface Installation {
 }
 interface KubernetesObject {
   readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly stringData?: Readonly<Record<string, string>>;
   readonly spec: {
     readonly type?: string;
     readonly podSelector?: object;
@@ -254,8 +256,10 @@ async function renderChart(...flags: readonly string[]): Promise<Installation> {
     POD_IP: "10.0.0.1",
     GOSSIP_KEY: Buffer.alloc(32).toString("base64"),
   };
-  const load = async (kind: string): Promise<RuntimeConfig> => {
-    const { value = "" } = containerOf(kind)?.env.find(({ name }) => name === "AGENT_CONFIG") ?? {};
+  const load = async (kind: string, role: string): Promise<RuntimeConfig> => {
+    const secret = objects.find(({ metadata }) => metadata.name === `r-${role}-config`);
+    const { value = secret?.stringData?.["agent.json"] ?? "" } =
+      containerOf(kind)?.env.find(({ name }) => name === "AGENT_CONFIG") ?? {};
     const config = value.replaceAll(/\$\((\w+)\)/g, (_, name: string) => variables[name] ?? name);
     const platform = simPlatform({ seed: 1 });
     await platform.disk.replace("a.json", Buffer.from(config));
@@ -263,8 +267,8 @@ async function renderChart(...flags: readonly string[]): Promise<Installation> {
     return (await loadConfigFiles(["a.json", "b.hcl"], { platform })).config;
   };
   return {
-    servers: [await load("StatefulSet")],
-    clients: [await load("DaemonSet")],
+    servers: [await load("StatefulSet", "server")],
+    clients: [await load("DaemonSet", "client")],
     script: containerOf("Deployment")?.args.at(-1) ?? "",
     objects,
   };

@@ -4,7 +4,7 @@ import { testConfig } from "../../config/testkit.ts";
 import { RollcallError } from "../../errors/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { DAY_MS, type UsageExchange } from "../../model/index.ts";
-import { noLogger } from "../../platform/index.ts";
+import { noLogger, withChecksum } from "../../platform/index.ts";
 import { simPlatform } from "../../platform/sim/index.ts";
 import { knownServer, type PoolMember, type RemoteServer, type RpcPool } from "../../rpc/index.ts";
 import { useOfToken } from "../../rpc/top/index.ts";
@@ -114,6 +114,22 @@ test("a report has the rows of other servers, also if an election has just repla
   s2.readKey();
   errors.push(new RollcallError("request/forbidden"));
   expect(await Promise.all([s1.report(), s1.report()])).toEqual([["used"], ["used"]]);
+});
+
+test.each([
+  ["Rollcall", withChecksum("{}"), ["unused"]],
+  ["Consul", Buffer.from("{}"), ["unknown", "Server s1 has recorded nothing"]],
+])("judges the time between two runs if %s ran last", async (_, metadata, expected) => {
+  const { start, clock } = createCluster();
+  const { platform, stop } = await start("s1");
+  await stop();
+  await platform.disk.replace("/data/server_metadata.json", metadata);
+  await clock.run(2 * DAY_MS);
+
+  const restarted = await start("s1", { platform });
+  expect(await restarted.report()).toEqual(expected);
+  await clock.run(DAY_MS + 1000);
+  expect(await restarted.report()).toEqual(["unused"]);
 });
 
 test("a server that restarts keeps its rows, and warns of a damaged file", async () => {

@@ -42,6 +42,8 @@ import { UsageRecorder } from "./usage-recorder.ts";
 import { RESOLUTION_MS, UsageTable, type Row } from "./usage-table.ts";
 
 const FILE_NAME = "usage.jsonl";
+/** Each server rewrites this file after its start: Rollcall with a checksum, and Consul without. */
+const METADATA_NAME = "server_metadata.json";
 const CALL_LIMITS = { timeoutMs: 5000 };
 const TOKEN_DELAY_MS = 500;
 const SHUTDOWN_MAX_MS = 3000;
@@ -54,6 +56,9 @@ const LOSS_CHECK_MS = 30_000;
 type Question = Pick<UsageExchange, "Question" | "Name">;
 const NO_ROWS: Question = { Question: "", Name: "" };
 const ALL_ROWS: Question = { Question: "copy", Name: "" };
+
+const hasChecksum = (file: Uint8Array): boolean =>
+  Buffer.from(withChecksum(Buffer.from(file).toString().trimEnd())).equals(file);
 
 interface ServerUsageOptions {
   readonly platform: Platform;
@@ -420,8 +425,8 @@ export class ServerUsage implements AsyncDisposable {
     }
   }
 
-  #noteSilent({ id, name }: Pick<KnownServer, "id" | "name">): void {
-    const times = { startMs: this.#nowMs, seenMs: this.#nowMs };
+  #noteSilent({ id, name }: Pick<KnownServer, "id" | "name">, atMs = this.#nowMs): void {
+    const times = { startMs: atMs, seenMs: atMs };
     this.#runs.add({ id: `silent ${id}`, serverId: id, name, ...times, state: "silent" });
   }
 
@@ -514,11 +519,15 @@ export class ServerUsage implements AsyncDisposable {
 
   async #load(): Promise<void> {
     if (this.#path === undefined) return;
+    const { platform, config, nodeId } = this.#options;
     try {
-      const bytes = await this.#options.platform.disk.read(this.#path);
+      const bytes = await platform.disk.read(this.#path);
       if (bytes === undefined) return;
+      const metadata = await platform.disk.read(join(config.dataDir, METADATA_NAME));
+      const hasConsulRun = metadata !== undefined && !hasChecksum(metadata);
       this.#mergeRisks(await this.#read(verifiedText(bytes), this.#table, this.#runs));
       this.#copied = undefined;
+      if (hasConsulRun) this.#noteSilent({ id: nodeId, name: config.nodeName }, this.#nowMs - 1);
     } catch (error) {
       this.#warn("read", error);
     }

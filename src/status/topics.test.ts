@@ -302,7 +302,8 @@ test("tokens that were replicated at the same index are all named, the worst fir
 });
 
 test("warns of a certificate whose lifetime the agent doesn't report", () => {
-  const facts = report({ Expiries: [{ Kind: "agent", Subject: "", SecondsLeft: 10 * 86_400 }] });
+  const old = { Kind: "agent", Subject: "", SecondsLeft: 10 * 86_400 };
+  const facts = report({ Expiries: [old as never] });
   const topic = judge(facts).topics.find(({ Name }) => Name === "Certificates");
   expect(topic?.Status).toBe("warning");
 });

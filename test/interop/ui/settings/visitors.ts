@@ -2,16 +2,14 @@
 import { Client } from "@rollcall/client";
 import { SETTING } from "./setting.ts";
 
-const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
-
 /** Whether requests without a token use the agent's default token, and not the anonymous one. */
 export const HAS_DEFAULT_TOKEN = SETTING === "secure";
 
 /** Makes a policy the only one of requests without a token. The management token must be `root`. */
 export async function setPolicyOfVisitors(origin: string, Name: string): Promise<void> {
-  const clientOf = (token: string) => new Client({ address: origin, token });
-  const accessor = HAS_DEFAULT_TOKEN
-    ? (await clientOf("").acl.token.self()).AccessorID
-    : ANONYMOUS_ID;
-  await clientOf("root").acl.token.update(accessor, { Policies: [{ Name }] });
+  const { token } = new Client({ address: origin, token: "root" }).acl;
+  const description = HAS_DEFAULT_TOKEN ? "Requests without a token" : "Anonymous Token";
+  const found = (await token.list()).find((one) => one.Description.startsWith(description));
+  if (found === undefined) throw new Error(`no token is described as "${description}"`);
+  await token.update(found.AccessorID, { Policies: [{ Name }] });
 }

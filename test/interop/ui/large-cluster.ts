@@ -123,9 +123,10 @@ export class LargeCluster implements AsyncDisposable {
 const cutNames = (page: Page): Promise<readonly string[]> =>
   page.evaluate(`[...document.querySelectorAll(".name, .node, .address, .key-name > a")].flatMap((cell) => {
     const link = cell.querySelector("a");
+    const [inner, outer] = [link?.getBoundingClientRect(), cell.getBoundingClientRect()];
     const isCut = link === null
-      ? cell.scrollWidth > cell.clientWidth
-      : link.getBoundingClientRect().right > cell.getBoundingClientRect().right + 0.5;
+      ? cell.scrollWidth > cell.clientWidth || cell.scrollHeight > cell.clientHeight + 4
+      : inner.right > outer.right + 0.5 || inner.bottom > outer.bottom + 4;
     return isCut ? ["cut: " + cell.textContent] : [];
   }).slice(0, 3)`);
 

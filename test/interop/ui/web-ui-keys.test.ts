@@ -136,6 +136,21 @@ test("masks a secret in the table, its versions, Changes and Undo, until a click
   expect(await page.getByRole("main").innerText()).not.toContain("USD");
 });
 
+test("wraps a long name in Changes, and shows one that is still cut as a tooltip", async () => {
+  const [long, longer] = [`long/${"0".repeat(90)}`, `longer/${"0".repeat(200)}`];
+  await cluster.writeKeys([long]);
+  await using opened = await cluster.visit("changes?filter=long");
+  const { page } = opened;
+  await row(page, /long\/0/).hover();
+  expect(await row(page, /long\/0/).getAttribute("title")).toBe("");
+  expect(await faultsOfLooks(opened, "changes-long-name")).toEqual([]);
+
+  await cluster.writeKeys([longer]);
+  await page.goto(cluster.urlOf("changes?filter=longer"));
+  await row(page, /longer\/0/).hover();
+  expect(await row(page, /longer\/0/).getAttribute("title")).toBe(longer);
+});
+
 const HIDDEN_READERS = "A service that your token can't see reads its settings from here.";
 
 test("tells a weak token what it cannot see, and does not count its visit as a use", async () => {

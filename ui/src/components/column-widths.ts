@@ -52,13 +52,19 @@ export const columnWidths = <T>(
     ]),
   );
 
+/** Letters can reach this far beyond a narrow line, although all of the text is visible. */
+const OVERHANG_PX = 4;
+
+const isCut = (cell: Element): boolean =>
+  cell.scrollWidth > cell.clientWidth || cell.scrollHeight > cell.clientHeight + OVERHANG_PX;
+
 /** Shows the whole text of the cells that a narrow window has cut, as the tooltip of their row. */
 export function observeCutCells(): void {
   document.addEventListener("pointerover", ({ target }) => {
     const row = (target as Element).closest<HTMLElement>(".row");
     if (row === null) return;
     row.title = [...row.children]
-      .filter((cell) => cell.scrollWidth > cell.clientWidth)
+      .filter(isCut)
       .map((cell) => cell.textContent)
       .join("\n");
   });

@@ -35,6 +35,7 @@ const SKIPPED: Readonly<Record<Setting, readonly Skipped[]>> = {
         "web-ui-folders: restores a deleted folder from its page",
         "web-ui-folders: undoes all transactions of a large prune",
         "web-ui-keys: shows a rejected rollout in its folder",
+        "web-ui-keys: wraps a long name in Changes",
         "web-ui-large: searches the whole selected time",
         "web-ui-large: shows a recursive delete",
         "web-ui-large: shows whole names on the page changes",

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { eventually } from "../harness/index.ts";
 import { openBrowser, openPage, screenshot } from "./browser.ts";
 import { ACL_FLAG, MapCluster } from "./map-cluster.ts";
-import { startUiAgent } from "./settings/start-agents.ts";
+import { startUiAgents } from "./settings/start-agents.ts";
 
 const READ = `operator = "read"
   ${["key", "node", "session", "query"].map((kind) => `${kind}_prefix "" { policy = "read" }`).join("\n")}
@@ -31,15 +31,19 @@ const tokens = { reader: "", writer: "" };
 
 beforeAll(async () => {
   browser = await openBrowser();
-  const agent = await startUiAgent({ name: "server-1", token: "root", flags: [ACL_FLAG] });
+  const options = { name: "server-1", token: "root", flags: [ACL_FLAG], clients: ["lost"] };
+  const { agents, agent } = await startUiAgents(options);
   cluster = new MapCluster(`http://${agent.address}:8500`);
   await eventually("ACLs work", () => cluster.send("GET acl/token/self"), Boolean);
   tokens.reader = await cluster.createToken("reader", READ);
   tokens.writer = await cluster.createToken("writer", WRITE);
 
   await cluster.set("db", ["passing"]);
-  const Check = { CheckID: "serfHealth", Name: "Serf Health Status", Status: "critical" };
-  await cluster.send("PUT catalog/register", { Node: "lost", Address: "10.0.0.9", Check });
+  // The agent is real, because Consul's leader soon removes a failed node that was never a member.
+  const checks = () => cluster.send<{ Status: string }[]>("GET health/node/lost");
+  await eventually("lost joins", checks, ([check]) => check?.Status === "passing");
+  await agents.agent("lost").kill("SIGKILL");
+  await eventually("lost fails", checks, ([check]) => check?.Status === "critical");
   await eventually("a session", () => cluster.send("PUT session/create", { Name: "s" }), Boolean);
   // The list of changes then has more Undo buttons than one request can ask about.
   for (let at = 0; at < 70; at++) await cluster.send(`PUT kv/shop/many/${at}`, 1);

@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { parse } from "yaml";
 import {
   Certificates,
   Cluster,
@@ -28,6 +29,9 @@ const FILES = fileURLToPath(new URL("../../../packaging/monitoring/", import.met
 interface Dashboard {
   readonly panels: { readonly title: string; readonly targets: { readonly expr: string }[] }[];
 }
+interface RuleFile {
+  readonly groups: { readonly rules: { readonly alert?: string; readonly expr: string }[] }[];
+}
 const dashboard = JSON.parse(readFileSync(`${FILES}grafana-dashboard.json`, "utf8")) as Dashboard;
 const queries = dashboard.panels.flatMap(({ title, targets }) =>
   targets.map(({ expr }) => [title, expr.replaceAll("$__rate_interval", "30s")] as const),
@@ -36,11 +40,9 @@ const queries = dashboard.panels.flatMap(({ title, targets }) =>
  * The alert expressions without their comparison: the cluster is healthy, but the compared value
  * must exist.
  */
-const alerts = [
-  ...readFileSync(`${FILES}prometheus-alerts.yml`, "utf8").matchAll(
-    /alert: (\S+)\n\s+expr: (.*) [<>] \S+\n/g,
-  ),
-].map(([, name = "", expr = ""]) => [name, expr] as const);
+const alerts = (parse(readFileSync(`${FILES}prometheus-alerts.yml`, "utf8")) as RuleFile).groups
+  .flatMap(({ rules }) => rules)
+  .flatMap(({ alert, expr }) => (alert ? [[alert, expr.replace(/ [<>] \S+$/m, "")] as const] : []));
 
 const SETTINGS = `
 connect { enabled = true }

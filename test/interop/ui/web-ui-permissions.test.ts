@@ -39,7 +39,7 @@ beforeAll(async () => {
   tokens.writer = await cluster.createToken("writer", WRITE);
 
   await cluster.set("db", ["passing"]);
-  // The agent is real, because Consul's leader soon removes a failed node that was never a member.
+  // The agent is real, because a leader soon removes a failed node that was never a member.
   const checks = () => cluster.send<{ Status: string }[]>("GET health/node/lost");
   await eventually("lost joins", checks, ([check]) => check?.Status === "passing");
   await agents.agent("lost").kill("SIGKILL");

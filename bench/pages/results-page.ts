@@ -172,10 +172,10 @@ function describeRun({ startedAt, commit, versions, machine }: Run, entries: rea
 
 /** Workloads that were measured separately count as one run if their program and machine agree. */
 function describeRuns(results: Results) {
-  const runs = Map.groupBy(Object.entries(results), ([, { run }]) =>
-    JSON.stringify([run.commit, run.versions, run.machine]),
-  );
-  const lines = [...runs.values()].map((ofRun) => {
+  const keyOf = ({ run }: Entry) => JSON.stringify([run.commit, run.versions, run.machine]);
+  const runs = new Set(Object.values(results).map(keyOf));
+  const lines = [...runs].map((key) => {
+    const ofRun = Object.entries(results).filter(([, entry]) => keyOf(entry) === key);
     const entries = ofRun.map(([, entry]) => entry);
     const text = oneLine(describeRun(required(entries[0], "a workload").run, entries));
     return runs.size === 1

@@ -377,5 +377,5 @@ function verdictOf(
 }
 
 /** Whether a process check that passes now does so after a fault, and not after a planned start. */
-const followsFault = ({ Status, Output = "" }: HealthCheck): boolean =>
+const followsFault = ({ Status, Output }: HealthCheck): boolean =>
   Status === "critical" ? reportsFault(Output) : Output === RECOVERED_OUTPUT;

@@ -152,12 +152,12 @@ function judgeExpiries(reports: readonly ServerReport[]): Findings {
   const expiries = reports
     .flatMap(({ Name, Expiries }) => (Expiries ?? []).map((expiry) => ({ ...expiry, Name })))
     .toSorted((a, b) => a.SecondsLeft - b.SecondsLeft)
-    // An agent of Rollcall 3.0 sends no `LifetimeSeconds`.
-    .map(({ Kind, Subject, SecondsLeft, LifetimeSeconds = 0, Name }) => {
+    .map(({ Kind, Subject, SecondsLeft, LifetimeSeconds, Name }) => {
       const [noun, leastDays, runbook] = CERTIFICATES[Kind as keyof typeof CERTIFICATES];
       const warningDays = Math.max(
         leastDays,
-        Math.min(EARLY_WARNING_DAYS, LifetimeSeconds / DAY_S / 4),
+        // An agent of Rollcall 3.0 sends no `LifetimeSeconds`.
+        Math.min(EARLY_WARNING_DAYS, (LifetimeSeconds || 0) / DAY_S / 4),
       );
       const days = Math.floor(SecondsLeft / DAY_S);
       const when = ["within a day", "in 1 day"][days] ?? `in ${days} days`;

@@ -11,7 +11,7 @@
 export type Versions = Readonly<Record<string, readonly string[]>>;
 
 /** The version of all features that the oldest supported Consul has. */
-export const OLDEST = "1.16 or earlier";
+const OLDEST = "1.16 or earlier";
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/);
 const names = (text: string): readonly string[] =>

@@ -19,7 +19,7 @@ const CONTENT: CertificateContent = {
   dnsNames: ["a.example"],
   ipAddresses: ["127.0.0.1", "::1"],
   uris: ["spiffe://a.example"],
-  permittedNames: { ipAddresses: ["10.0.0.0/11"] },
+  permittedNames: { uris: ["a.example"] },
   excludedNames: { dnsNames: ["b.example"] },
 };
 const issue = (content: Partial<CertificateContent>, certificate?: X509Certificate) =>
@@ -47,7 +47,7 @@ test("OpenSSL and the ASN.1 library read what a certificate was given", () => {
   ]);
   expect(read(x509.id_ce_basicConstraints, x509.BasicConstraints).pathLenConstraint).toBe(0);
   expect(read(x509.id_ce_nameConstraints, x509.NameConstraints)).toMatchObject({
-    permittedSubtrees: [{ base: { iPAddress: "10.0.0.0/11" } }],
+    permittedSubtrees: [{ base: { uniformResourceIdentifier: "a.example" } }],
     excludedSubtrees: [{ base: { dNSName: "b.example" } }],
   });
 });

@@ -62,10 +62,10 @@ export interface CertificateContent {
 }
 
 /**
- * Names by their kind. In a name constraint, a DNS name includes all names below it, an IP address
- * has a prefix length, and a URI is only a host (RFC 5280 §4.2.1.10).
+ * The names of a constraint. A DNS name includes all names below it, and a URI is only a host
+ * (RFC 5280 §4.2.1.10). There are no IP addresses, because Envoy can't verify such a constraint.
  */
-type Names = Pick<CertificateContent, "dnsNames" | "ipAddresses" | "uris">;
+type Names = Pick<CertificateContent, "dnsNames" | "uris">;
 
 export interface Issuer {
   /** The issuer's certificate. Undefined if the new certificate signs itself. */

@@ -118,27 +118,16 @@ export function createCertificateRequest(
   return toPem("CERTIFICATE REQUEST", request);
 }
 
-/**
- * Encodes each name as a `GeneralName`. An address with a prefix length, as name constraints have
- * it, is followed by its mask.
- */
+/** Encodes each name as a `GeneralName`. */
 export const encodeNames = ({
   dnsNames = [],
   ipAddresses = [],
   uris = [],
 }: Partial<AlternativeNames>): Uint8Array[] => [
   ...dnsNames.map((name) => der(NAME_TAG.dns, ascii(name))),
-  ...ipAddresses.map((address) => der(NAME_TAG.ip, ...addressBytesOf(address))),
+  ...ipAddresses.map((address) => der(NAME_TAG.ip, parseIp(address) ?? new Uint8Array(0))),
   ...uris.map((uri) => der(NAME_TAG.uri, ascii(uri))),
 ];
-
-function addressBytesOf(text: string): readonly Uint8Array[] {
-  const [address = "", prefixBits] = text.split("/");
-  const bytes = parseIp(address) ?? new Uint8Array(0);
-  if (prefixBits === undefined) return [bytes];
-  const bitsOf = (at: number): number => Math.min(8, Math.max(0, Number(prefixBits) - 8 * at));
-  return [bytes, Uint8Array.from(bytes, (_, at) => 0xff00 >> bitsOf(at))];
-}
 
 function signatureOf({ asymmetricKeyType }: KeyObject): (typeof SIGNATURES)[number] {
   const found = SIGNATURES.find(({ keyType }) => keyType === asymmetricKeyType);

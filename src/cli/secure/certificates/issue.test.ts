@@ -60,13 +60,12 @@ test.each(["localhost", "127.0.0.1"])("a client can serve HTTPS at %s", async (s
 });
 
 describe("the holder of the intermediate's key", () => {
+  // The intermediate cannot be limited to certain IP addresses, so these are only names.
   const SERVER_NAMES = [
     "server.dc1.consul",
     "server-1.server.dc1.consul",
     "server.dc2.consul",
     "consul.example.com",
-    "127.42.0.1",
-    "::1",
   ];
 
   test.each([...forgeServerCertificates(intermediate)])(

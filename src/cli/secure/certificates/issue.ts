@@ -5,7 +5,7 @@
  *         └─ intermediate CA ─── clients and people
  *
  * The CA's key can stay offline, because everyday commands need only the intermediate's key, which
- * cannot sign for a server.
+ * cannot sign for the name by which agents know a server.
  */
 import { X509Certificate } from "node:crypto";
 import { parseIp } from "../../../encoding/go/index.ts";
@@ -46,10 +46,10 @@ export function createIntermediate(
     commonName: "Rollcall CA for clients and people",
     backdatedMs: BACKDATED_MS,
     permittedNames: {
-      // Apps reach their client agent's HTTPS and gRPC ports on loopback. Every client's own key is
-      // valid for these two names, and no agent identifies a server by them.
+      // Apps reach their client agent's HTTPS and gRPC ports on loopback. IP addresses have no
+      // constraint, because Envoy's BoringSSL would refuse every certificate for 127.0.0.1 below
+      // one. No agent identifies a server by its address, or by "localhost".
       dnsNames: [...namesOf("client"), ...namesOf("cli"), "localhost"],
-      ipAddresses: ["127.0.0.1/32"],
       // Without an entry, all URIs would be permitted, including those of the service mesh.
       uris: ["invalid"],
     },

@@ -17,6 +17,8 @@ export class GuideReader {
   readonly text: string;
   readonly #cluster: ShopCluster;
   readonly #commands: Command[];
+  /** The secret of a token for each set of rules. */
+  readonly #secrets = new Map([["", ""]]);
 
   /**
    * Creates the files of a page, such as `docs/services/deploy.md`.
@@ -57,14 +59,23 @@ export class GuideReader {
 
   /** Returns the lines that replace the operator's token with one for this command. */
   async #selectToken(command: string): Promise<string> {
-    const rules = rulesFor(command, []);
-    if (rules === ALL_RULES) return "";
+    // A policy can't restore a value that was replaced before it, so all of them come first.
+    for (const one of [command, ...this.#commands.map((later) => later.command)]) {
+      await this.#createToken(rulesFor(one, []));
+    }
+    const secret = this.#secrets.get(rulesFor(command, []));
+    return secret === undefined
+      ? ""
+      : `unset CONSUL_HTTP_TOKEN_FILE; export CONSUL_HTTP_TOKEN=${secret}`;
+  }
+
+  async #createToken(rules: string): Promise<void> {
+    if (rules === ALL_RULES || this.#secrets.has(rules)) return;
     const name = `guide-${crypto.randomUUID()}`;
-    const create = `
+    const secret = await this.#cluster.operate(`
       rollcall acl policy create -name=${name} -rules='${rules}' >/dev/null
-      rollcall acl token create -policy-name=${name} -format=json | jq -r .SecretID`;
-    const secret = rules === "" ? "" : await this.#cluster.operate(create);
-    return `unset CONSUL_HTTP_TOKEN_FILE; export CONSUL_HTTP_TOKEN=${secret}`;
+      rollcall acl token create -policy-name=${name} -format=json | jq -r .SecretID`);
+    this.#secrets.set(rules, secret);
   }
 
   async #run({ command, output, order }: Command, exitCode: number): Promise<string> {

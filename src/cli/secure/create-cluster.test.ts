@@ -110,7 +110,9 @@ describe("secure create-tokens", () => {
     await site.clock.run(2 * DAY_MS);
     await site.run("secure add-datacenter dc2 10.2.0.1");
     const [server] = await bootAll(site, 1);
-    expect(await site.run(CREATE)).toMatchObject(failure("pass -new-cluster"));
+    for (const command of [CREATE, `${CREATE} -recreate`]) {
+      expect(await site.run(command)).toMatchObject(failure("pass -new-cluster"));
+    }
     expect(await hasLog(server)).toBe(false);
 
     await site.boot("dc2-server-1");

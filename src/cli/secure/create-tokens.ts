@@ -50,7 +50,7 @@ Usage: rollcall secure create-tokens [options] [NAME...]
     }
 
     const { args: recreate, flags } = context;
-    const allowsEmpty = flags.bool("new-cluster") || (isRestored && recreate.length === 0);
+    const allowsEmpty = flags.bool("new-cluster");
     await createDatacenters(context, directory, { isRestored, recreate, allowsEmpty });
     context.stdout("All agent tokens exist.\n");
     return 0;

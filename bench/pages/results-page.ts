@@ -1,5 +1,5 @@
 /** Generates bench/RESULTS.md. */
-import { required } from "../../scripts/required.ts";
+import { groupBy } from "../../src/collections/index.ts";
 import { SAME_TIME_AGENTS_MAX } from "../fleet/settings.ts";
 import { SAMPLE_SECONDS, WARM_UP_SECONDS } from "../harness/load.ts";
 import type { Entry, Results, Run } from "../harness/results.ts";
@@ -172,12 +172,12 @@ function describeRun({ startedAt, commit, versions, machine }: Run, entries: rea
 
 /** Workloads that were measured separately count as one run if their program and machine agree. */
 function describeRuns(results: Results) {
-  const keyOf = ({ run }: Entry) => JSON.stringify([run.commit, run.versions, run.machine]);
-  const runs = new Set(Object.values(results).map(keyOf));
-  const lines = [...runs].map((key) => {
-    const ofRun = Object.entries(results).filter(([, entry]) => keyOf(entry) === key);
+  const runs = groupBy(Object.entries(results), ([, { run }]) =>
+    JSON.stringify([run.commit, run.versions, run.machine]),
+  );
+  const lines = [...runs.values()].map((ofRun) => {
     const entries = ofRun.map(([, entry]) => entry);
-    const text = oneLine(describeRun(required(entries[0], "a workload").run, entries));
+    const text = oneLine(describeRun(ofRun[0][1].run, entries));
     return runs.size === 1
       ? `All figures come from one executable: ${text}`
       : `- \`${ofRun.map(([name]) => name).join(" ")}\`: ${text}`;

@@ -2,7 +2,14 @@
 import { ApiError, NoAnswerError } from "../errors.ts";
 import type { Transport } from "../transport.ts";
 import { requireNoHiddenExpiry } from "./hidden-expiry.ts";
-import { leaveOut, type Plan, type PlanResult, type UndoPlan, type Write } from "./plan.ts";
+import {
+  countOf,
+  leaveOut,
+  type Plan,
+  type PlanResult,
+  type UndoPlan,
+  type Write,
+} from "./plan.ts";
 import { followLaterChanges } from "./read-history.ts";
 import { readKeys } from "./read-keys.ts";
 import { keyStep, moveSteps, planOf, writeKeys } from "./write-keys.ts";
@@ -51,12 +58,24 @@ export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Pr
       queue.splice(-1, 1, ...(rest.length > 0 ? [rest] : []));
       if (!plan.continues) break;
     }
-    for (const step of (await later?.findDeleted(done)) ?? []) {
-      const text = "was restored, but another client deleted it during the undo";
-      leftOut.push(leaveOut(step, "changed", `${text}, so check whether it should exist`));
-    }
   } catch (thrown) {
     error = thrown as Error;
+  }
+
+  const created = done.filter(({ current }) => current === undefined);
+  if (later && created[0] && error === undefined) {
+    try {
+      for (const step of await later.findDeleted(created)) {
+        const text = "was restored, but another client deleted it during the undo";
+        leftOut.push(leaveOut(step, "changed", `${text}, so check whether it should exist`));
+      }
+    } catch (thrown) {
+      error = thrown as Error;
+      const others =
+        created.length > 1 ? `, with ${countOf(created.length - 1, "other record")}` : "";
+      const text = `was restored${others}, but check the history for deletions by other clients during the undo`;
+      leftOut.push(leaveOut(created[0], "unknown", text));
+    }
   }
 
   const unknown = isSent && mayHaveTakenEffect(error) ? (queue.pop() ?? []) : [];

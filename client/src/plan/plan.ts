@@ -60,7 +60,8 @@ export interface LeftOut {
    * The cause. `changed`: the record is locked or has a later change. `exists`: the key has other
    * content, and `force` is not set. `not-recorded`: only a backup can have the content.
    * `permission`: the token may not read the content. `unsupported`: the API cannot write it.
-   * `not-written`: the plan has stopped before this step. `unknown`: the write has had no response.
+   * `not-written`: the plan has stopped before this step. `unknown`: the write has had no response,
+   * or its result could not be checked.
    */
   readonly reason:
     | "changed"

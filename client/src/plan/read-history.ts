@@ -88,11 +88,9 @@ export function followLaterChanges(transport: Transport, plan: UndoPlan) {
       await update();
       return steps.filter((step) => changed.has(step));
     },
-    /** Returns the steps that have created a record which was also deleted in the meantime. */
-    async findDeleted(done: readonly Write[]): Promise<Write[]> {
-      const created = done.filter(({ current }) => current === undefined);
-      // The writes were made, so a failed read only costs this report.
-      if (created.length > 0) await update().catch(() => {});
+    /** Returns those of the steps that have created records which were deleted in the meantime. */
+    async findDeleted(created: readonly Write[]): Promise<Write[]> {
+      await update();
       return created.filter((step) => deleted.has(step));
     },
   };

@@ -70,7 +70,8 @@ export class History {
 
   /**
    * Applies a plan as {@link Planner.apply} does, but throws unless the whole request is reverted.
-   * After any error, a new plan has the remaining steps.
+   * After any error, a new plan has the remaining steps. If it has none, check the history: another
+   * client may have deleted a record just before the undo restored it.
    *
    * @throws {UndoError} if a record has changed since the plan was made, or the plan leaves one out
    */

@@ -283,6 +283,26 @@ test("an undo says that another client has deleted a key just before it was rest
   expect(await lab.read()).toEqual({ a: "1" });
 });
 
+test("an undo says that it could not read the history after its last write", async () => {
+  await using lab = await startPlanLab();
+  for (const key of ["old/a", "old/b"]) await lab.put(key, 1);
+  await lab.call("DELETE", "kv/old/?recurse");
+  let hasWritten = false;
+  const host: Partial<CliHost> = {
+    connectPlanner: async (send, clock) =>
+      connectPlanner(async (url, init) => {
+        if (hasWritten) return new Response("No cluster leader", { status: 500 });
+        hasWritten = typeof init.body === "string" && init.body.includes('"cas"');
+        return send(url, init);
+      }, clock),
+  };
+
+  const result = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
+  const doubt = /No cluster leader.*\n.*was restored, with 1 other record, but check the history/;
+  expect(result).toEqual(failure(doubt));
+  expect(await lab.read()).toEqual({ "old/a": "1", "old/b": "1" });
+});
+
 test("kv import refuses more keys than its memory holds, before it writes any", async () => {
   const listOf = (length: number) =>
     JSON.stringify(Array.from({ length }, (_, at) => ({ key: `{a}/${at}` })));

@@ -162,6 +162,7 @@ async function addDatacenter(
   // The record still names a datacenter whose directories were deleted.
   if (!directory.datacenters.includes(name)) {
     await writeRecord(disk, root, (record) => ({
+      addedAtMs: { ...record.addedAtMs, [name]: Math.floor(platform.clock.wallMs()) },
       created: record.created.filter((datacenter) => datacenter !== name),
     }));
   }

@@ -121,6 +121,25 @@ describe("secure create-tokens", () => {
     expect(await site.run(CREATE)).toMatchObject(SUCCESS);
   });
 
+  test("creates no empty cluster from files of an unknown age", async () => {
+    await using site = await initSecureWorld(1);
+    await site.clock.until(updateRecord(site.platform, "secure", () => ({ addedAtMs: {} })));
+    await bootAll(site, 1);
+    expect(await site.run(CREATE)).toMatchObject(failure("files of dc1 have an unknown age"));
+  });
+
+  test("new certificates don't make an old datacenter's files count as new", async () => {
+    await using site = await initSecureWorld(1);
+    await site.run("secure add-datacenter dc2 10.2.0.1");
+    await site.clock.run(2 * DAY_MS);
+    expect(await site.run("secure renew")).toMatchObject(SUCCESS);
+
+    await bootAll(site, 1);
+    expect((await site.run(`${CREATE} -new-cluster`)).stdout).toContain("the cluster of dc1.");
+    await site.boot("dc2-server-1");
+    expect(await site.run(CREATE)).toMatchObject(failure("files of dc2 are more than a day old"));
+  });
+
   test("creates no empty cluster while the servers' backup location has a backup", async () => {
     await using site = await initSecureWorld(1);
     await site.write("secure/server-1/z.hcl", 'backup { path = "/backups" }');

@@ -7,7 +7,6 @@
  */
 import { validateCreation } from "../../model/index.ts";
 import type { Platform } from "../../platform/index.ts";
-import { parseValidity } from "../../tls/index.ts";
 import { parseApiAddress, readApiConfig } from "../api/api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -16,7 +15,6 @@ import { syncTokens, type TokenOptions } from "./agent-tokens.ts";
 import { httpsUrlOf } from "./cluster-files.ts";
 import { FirstServer, type NewBackup } from "./create-request.ts";
 import {
-  parseCertificates,
   readOptionalFile,
   serversOf,
   updateRecord,
@@ -31,8 +29,8 @@ import {
  */
 const UNFINISHED_RESTORE = "operator/unfinished-restore";
 
-/** The age up to which a datacenter's files count as new. Certificates are backdated an hour. */
-const NEW_FILES_MS = 25 * 3_600_000;
+/** The age up to which a datacenter's files count as new. */
+const NEW_FILES_MS = 24 * 3_600_000;
 
 export const newClusterFlag = flag(
   "bool",
@@ -113,7 +111,7 @@ async function createCluster(
   const earlier = await readOptionalFile(platform.disk, path);
   const beforeRequest = async (): Promise<void> => {
     if (backup !== undefined) return await writeFile(platform.disk, path, backup.name);
-    const doubt = allowsEmpty ? undefined : await validateAge(platform, directory, datacenter);
+    const doubt = allowsEmpty ? undefined : validateAge(platform, directory, datacenter);
     if (doubt !== undefined) throw new Failure(doubt);
   };
   await server.create(backup, beforeRequest);
@@ -128,21 +126,15 @@ async function createCluster(
  * creation looks the same as a new directory, and servers that have lost their disks look new too.
  * Only the age of the files tells a first installation from such a loss.
  */
-export async function validateAge(
-  { disk, clock }: Platform,
-  directory: ClusterDirectory,
+export function validateAge(
+  { clock }: Platform,
+  { root, record }: ClusterDirectory,
   datacenter: string,
-): Promise<string | undefined> {
-  const { root, primary } = directory;
-  const path =
-    datacenter === primary
-      ? `${root}/operator/ca.pem`
-      : `${serversOf(directory, datacenter)[0]?.path}/tls/certificate.pem`;
-  const [oldest] = parseCertificates(await readOptionalFile(disk, path));
-  if (oldest === undefined || clock.wallMs() - parseValidity(oldest.validFrom) < NEW_FILES_MS) {
-    return undefined;
-  }
-  return `The files of ${datacenter} are more than a day old, so ${root} may be a copy from before its cluster was created. If you've lost that cluster, restore a backup (docs/runbooks/restore.md#after-losing-all-servers). To create an empty cluster, pass -new-cluster to rollcall secure push or rollcall secure create-tokens.`;
+): string | undefined {
+  const ageMs = clock.wallMs() - (record.addedAtMs[datacenter] ?? Infinity);
+  if (Math.abs(ageMs) < NEW_FILES_MS) return undefined;
+  const age = ageMs > 0 ? "are more than a day old" : "have an unknown age";
+  return `The files of ${datacenter} ${age}, so ${root} may be a copy from before its cluster was created. If you've lost that cluster, restore a backup (docs/runbooks/restore.md#after-losing-all-servers). To create an empty cluster, pass -new-cluster to rollcall secure push or rollcall secure create-tokens.`;
 }
 
 const isReadReplica = (setting: Machine["setting"]): boolean =>

@@ -141,7 +141,8 @@ class CreationRun {
     const name = kind === "create" ? "secure create-tokens" : "backup restore -new-cluster";
     const line = `${name} -directory=${directory} -timeout=30s`;
     const running = async (): Promise<void> => {
-      const wasMarked = (await this.#site.read(`${directory}/cluster.json`)).includes('"dc1"');
+      const { created } = JSON.parse(await this.#site.read(`${directory}/cluster.json`));
+      const wasMarked: boolean = created?.includes("dc1") ?? false;
       const result = await this.#site.startCommand(
         kind === "create" ? line : `${line} -from=saved`,
       );

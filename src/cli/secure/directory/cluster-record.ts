@@ -30,6 +30,8 @@ export interface RemovedName {
 export interface ClusterRecord {
   /** It is 0 in a directory from 3.0.0 or `secure init -existing`, until a conversion has ended. */
   readonly format: number;
+  /** When each datacenter was added to the directory, in milliseconds since 1970. */
+  readonly addedAtMs: Readonly<Record<string, number>>;
   /** The datacenters that were created, and that only a restore may create again. */
   readonly created: readonly string[];
   /** The IDs of all pushes, the oldest first. */
@@ -51,6 +53,7 @@ const texts = list(text());
 const decode = jsonDecoder(
   struct("ClusterRecord", {
     format: int(),
+    addedAtMs: map(int()),
     created: texts,
     pushes: texts,
     ssh: map(text()),
@@ -92,6 +95,7 @@ export async function readRecord(disk: Disk, root: string): Promise<ClusterRecor
     if (stored.format > CURRENT_FORMAT) throw new Failure("a later version of Rollcall wrote it");
     return {
       format: stored.format,
+      addedAtMs: { ...stored.addedAtMs },
       created: stored.created ?? [],
       pushes: stored.pushes ?? [],
       ssh: { ...stored.ssh },

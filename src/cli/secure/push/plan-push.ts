@@ -170,7 +170,7 @@ async function validateCluster({ context, directory }: Push, plan: DatacenterPla
   const nodes = group.servers.map(({ node }) => node);
   if (isNew) {
     if (backup === undefined && !context.flags.bool("new-cluster")) {
-      const doubt = await validateAge(context.platform, directory, group.datacenter);
+      const doubt = validateAge(context.platform, directory, group.datacenter);
       if (doubt !== undefined) return doubt;
     }
     const missing = nodes.filter((node) => !answering.includes(node) && !targetOf(node));

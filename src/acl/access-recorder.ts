@@ -121,6 +121,10 @@ class RecordingAuthorizer implements Authorizer {
     return this.#authorizer.allowsAny(resource, access);
   }
 
+  writesOneOf(resource: "node" | "service", names: readonly string[]): boolean {
+    return this.#authorizer.writesOneOf(resource, names);
+  }
+
   allowsImported(resource: "node" | "service"): boolean {
     // A token that may write a service needs no further rule to read imported records.
     if (!this.#authorizer.allowsAny("service", "write")) this.allowsAll(resource, "read");

@@ -212,3 +212,21 @@ test("finds the same rule as a search of all rules", { tags: "ci" }, () => {
     { numRuns: 1000 },
   );
 });
+
+test("writesOneOf agrees with a try of each name", () => {
+  const name = fc.string({ unit: fc.constantFrom("a", "b", "B"), maxLength: 3 });
+  const keyword = fc.constantFrom("node", "node_prefix");
+  const rule = fc.tuple(keyword, name, fc.constantFrom("deny", "read", "write"));
+  const [rules, names] = [fc.array(rule, { maxLength: 5 }), fc.array(name, { maxLength: 5 })];
+  fc.assert(
+    fc.property(rules, names, fc.boolean(), (all, asked, isOpen) => {
+      const texts = all.map(([word, own, level]) => `${word} "${own}" { policy = "${level}" }`);
+      const authorizer = authorizerOf(texts, isOpen ? "allow" : "deny");
+      const sorted = asked.map((one) => one.toLowerCase()).toSorted();
+      expect(authorizer.writesOneOf("node", sorted)).toBe(
+        asked.some((one) => authorizer.allows("node", one, "write")),
+      );
+    }),
+    { numRuns: 300 },
+  );
+});

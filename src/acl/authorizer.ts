@@ -65,6 +65,13 @@ export interface Authorizer {
   allowsAll(resource: AclResource, access: AclAccess, requested?: string): boolean;
   /** Returns whether the access is allowed for at least one possible name. */
   allowsAny(resource: AclResource, access: AclAccess): boolean;
+
+  /**
+   * Returns whether one of the names may be written, without trying each of them.
+   *
+   * @param names the results of `foldCase`, sorted
+   */
+  writesOneOf(resource: "node" | "service", names: readonly string[]): boolean;
   /**
    * Returns whether all nodes, or all services, that were imported from peers may be read. The
    * rules for their names do not apply.
@@ -231,6 +238,10 @@ class RuleAuthorizer implements Authorizer {
   allowsAny(resource: AclResource, access: AclAccess): boolean {
     const rules = this.#rules[resource];
     return rules.rankOf(rules.findStrongest()) >= requiredRank(resource, access);
+  }
+
+  writesOneOf(resource: "node" | "service", names: readonly string[]): boolean {
+    return this.#rules[resource].grantsOneOf(names, RANKS.write);
   }
 
   allowsImported(resource: "node" | "service"): boolean {

@@ -124,6 +124,25 @@ export class ResourceRules {
   }
 
   /**
+   * Returns whether one of the names has at least this rank. Unless the default policy grants it,
+   * only the names that begin with that of a granting rule are visited.
+   *
+   * @param names sorted, and folded if the resource ignores case
+   */
+  grantsOneOf(names: readonly string[], rank: number): boolean {
+    const starts = [...this.#all()].flatMap(([name, rule]) => (rule.rank >= rank ? name : []));
+    const isDefaultEnough = this.#defaultRank >= rank && this.#findPrefix("") === undefined;
+    return (isDefaultEnough ? [""] : starts).some((start) => {
+      const from = lowerBound(names, (name) => name < start);
+      const to = lowerBound(names, (name) => name.startsWith(start), from);
+      for (let i = from; i < to; i += 1) {
+        if (this.rankOf(this.find(names[i] as string)) >= rank) return true;
+      }
+      return false;
+    });
+  }
+
+  /**
    * The sorted intervals that contain all readable names. Only for a resource whose names are
    * case-sensitive.
    */

@@ -161,6 +161,12 @@ test.each<[question: UsageRequest["Question"], name: string, verdict: string, cl
     "token",
     TOKEN,
     "unknown: A token has write access",
+    { ...mayWrite("service:zoo:write"), commands: [register({ ID: "z", Service: "Zoo" })] },
+  ],
+  [
+    "token",
+    TOKEN,
+    "unknown: A token has write access",
     { ...mayWrite("service:db:write"), permissions: "acl:read" },
   ],
   ["policy", POLICY, "used", { rows: [{ subject: "other key" }] }],

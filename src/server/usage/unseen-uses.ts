@@ -3,7 +3,7 @@
  * method returns "" if there is none.
  */
 import type { Authorizer } from "../../acl/index.ts";
-import type { AclToken, UsageKind } from "../../model/index.ts";
+import { foldCase, type AclToken, type UsageKind } from "../../model/index.ts";
 import type { ReadView } from "../state/index.ts";
 
 export const NOT_FOUND =
@@ -105,14 +105,17 @@ export class UnseenUses {
     const view = this.#sources.view();
     const authorizer = this.#sources.authorizerOf(token);
     const registered = (this.#registered ??= {
-      service: view.serviceNames(),
-      node: view.nodes().map(({ Node }) => Node),
+      service: view.serviceNames().map(foldCase).toSorted(),
+      node: view
+        .nodes()
+        .map(({ Node }) => foldCase(Node))
+        .toSorted(),
     });
     return (["service", "node"] as const).some((resource) => {
       if (authorizer?.allowsAny(resource, "write") !== true) return false;
       // A more exact answer would tell the caller whether a hidden name exists.
       if (this.#caller?.allowsAll(resource, "read") === false) return true;
-      return registered[resource].some((name) => authorizer.allows(resource, name, "write"));
+      return authorizer.writesOneOf(resource, registered[resource]);
     });
   }
 }

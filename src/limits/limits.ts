@@ -364,6 +364,12 @@ export const TOOL_LIMITS = {
     reason:
       "The minimum time between messages to a receiver, since DingTalk and WeCom accept only 20 per minute.",
   },
+  notify_unsent: {
+    value: 1000,
+    unit: "problems",
+    reason:
+      "The problems that a server remembers for a receiver whose deliveries fail. Further ones are sent only if they're still open when a delivery succeeds.",
+  },
   notify_timeout: {
     value: 10,
     unit: "seconds",

@@ -3,6 +3,7 @@
  * There is no queue: after a failed delivery, the next comparison uses the newest state, and the
  * problems that have opened since.
  */
+import { TOOL_LIMITS } from "../../limits/index.ts";
 import type { ClusterVerdict, Level } from "../../status/index.ts";
 import {
   END_AFTER_MS,
@@ -24,7 +25,7 @@ const REPEAT_MS = 4 * 3_600_000;
 const CRASH_LOOP_WAIT_MS = 10 * 60_000;
 
 /** Bounds the memory of a receiver that fails for months, while services come and go. */
-const UNSENT_MAX = 1000;
+const UNSENT_MAX = TOOL_LIMITS.notify_unsent.value;
 
 /** A topic that the sender cannot read is urgent too, because it can hide a critical problem. */
 const isUrgent = ({ id, level }: ShownProblem): boolean =>

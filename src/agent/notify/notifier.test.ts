@@ -416,6 +416,7 @@ describe("failures and abuse", () => {
     await server.pass(60);
     await server.write("PUT catalog/deregister", { Node: "a" });
     await server.pass(600);
+    expect(server.lines.join("\n")).toMatch(/Failed to deliver .* problems=services\/shop/);
 
     server.receiver.respond = (response) => void response.end();
     expect(await server.pass(200)).toEqual([

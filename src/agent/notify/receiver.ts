@@ -165,7 +165,12 @@ export class Receiver implements Disposable {
         progress.namedMax = Math.max(1, Math.floor(namedCount / 2));
       }
       progress.retryAtMs = platform.clock.now() + backoffMs(progress.failureCount, RETRY);
-      logger.error("Failed to deliver a notification; will retry", { ...fields, error });
+      // Only the log keeps a problem that ends before another server takes over.
+      const problems = due.message.lines
+        .slice(0, NAMED_MAX)
+        .map(({ id }) => id)
+        .join(", ");
+      logger.error("Failed to deliver a notification; will retry", { ...fields, error, problems });
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about 100
- * minutes. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its charts,
+ * `npm run bench`: measures Rollcall beside Consul, etcd and a bare Node program, in about two
+ * hours. Writes the samples to bench/results.json, and generates bench/RESULTS.md, its charts,
  * and the figures of the READMEs and docs/deploy/sizing.md from that file.
  *
  *     CONSUL_1_16=/path/to/consul npx node bench/run.ts [WORKLOAD…]

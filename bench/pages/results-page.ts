@@ -202,13 +202,13 @@ ${headlineTable(results)}
 
 ## All results
 
-${summary(rows)} See [Method](#method) for the version and the machine.
+${summary(rows)} See [Method](#method) for the version and the machine, and [the survey](#survey-of-all-calls) for every other call.
 
 ${table(groups)}
 
 ![The table's ratios as a bar chart](../docs/drawings/benchmark.svg)
 
-${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}${results.survey ? surveySection(results.survey) : ""}## How to read the results
+${scaleOut ? scaleOutSection(scaleOut) : ""}${results.growth ? GROWTH_SECTION : ""}## How to read the results
 
 - All figures in a row come from the round with the median ratio to Consul. The range of the rounds is in parentheses. A row without a range has only one round, so it is less certain. A "p99 of all rounds" pools the samples of every round instead.
 - **Share of bare Node** compares Rollcall with a [minimal server](harness/bare-agent.mjs) on the same Node version. That server has a log and a fixed leader, but no elections, gossip, checksums or validation, and it returns canned catalog and DNS responses.
@@ -240,5 +240,5 @@ Every round starts new processes. In the production mix, fleet and small-machine
 In the other workloads, the products take turns, and the order reverses each round. To measure throughput, wrk or dnsperf warms up each product for ${WARM_UP_SECONDS} s and then samples it for ${SAMPLE_SECONDS} s. The benchmark validates a response body beforehand and checks every status code during the run. A failed sample is retried once. The raw samples are in [results.json](results.json).
 
 To reproduce these results on Linux, install wrk and dnsperf, point \`CONSUL_1_16\` at the Consul binary, and run \`npm run bench\` as root. To measure only the first table, run \`npm run bench -- --headline\`. See [run.ts](run.ts) for options.
-`;
+${results.survey ? `\n${surveySection(results.survey).trimEnd()}\n` : ""}`;
 }

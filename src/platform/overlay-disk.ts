@@ -95,6 +95,10 @@ class OverlayDisk implements Disk {
     return this.#base.deviceOf(path);
   }
 
+  identityOf(path: string): Promise<string | undefined> {
+    return this.#base.identityOf(path);
+  }
+
   isOpenToOthers(directory: string): Promise<boolean> {
     return this.#base.isOpenToOthers(directory);
   }

@@ -386,6 +386,11 @@ export interface Disk {
   isOpenToOthers(directory: string): Promise<boolean>;
   /** Returns the ID of the device that has a path. Paths in one file system have the same ID. */
   deviceOf(path: string): Promise<string>;
+  /**
+   * Returns a text that tells a file from its copies, and from a later file at its path. Moving the
+   * file within its file system keeps the text. Undefined if the file doesn't exist.
+   */
+  identityOf(path: string): Promise<string | undefined>;
   /** Deletes a file durably. Does nothing if it does not exist. */
   remove(path: string): Promise<void>;
   /** Deletes an empty directory. Does nothing if it does not exist. */

@@ -46,6 +46,7 @@ export function trackDisk(disk: Disk, observer: DiskObserver): Disk {
     list: (path) => read("open", path, () => disk.list(path)),
     realPath: (path) => read("open", path, () => disk.realPath(path)),
     deviceOf: (path) => read("stat", path, () => disk.deviceOf(path)),
+    identityOf: (path) => read("stat", path, () => disk.identityOf(path)),
     isOpenToOthers: (path) => read("stat", path, () => disk.isOpenToOthers(path)),
     freeBytes: (path) => read("statfs", path, () => disk.freeBytes(path)),
     isLocked: (path) => read("open", path, () => disk.isLocked(path)),

@@ -24,11 +24,11 @@ import {
   findClusterDirectory,
   readAgentDirectory,
   readDirectory,
+  recordNew,
   recordSsh,
   requireOneGossipKey,
   serversOf,
   writeFile,
-  writeRecord,
   type ClusterDirectory,
 } from "./directory/index.ts";
 import { createDatacenterFiles } from "./new-cluster.ts";
@@ -160,12 +160,7 @@ async function addDatacenter(
     await writeFile(disk, `${root}/${INTERMEDIATE_FILE}`, encodeIntermediate(intermediate));
   } else await prepareOldDatacenter(context, directory, options, created);
   // The record still names a datacenter whose directories were deleted.
-  if (!directory.datacenters.includes(name)) {
-    await writeRecord(disk, root, (record) => ({
-      addedAtMs: { ...record.addedAtMs, [name]: Math.floor(platform.clock.wallMs()) },
-      created: record.created.filter((datacenter) => datacenter !== name),
-    }));
-  }
+  if (!directory.datacenters.includes(name)) await recordNew(platform, root, name);
   for (const [own, files] of created) {
     if (directories.some((existing) => existing.name === own && existing.datacenter !== "")) {
       continue;

@@ -101,7 +101,8 @@ describe("secure create-tokens", () => {
     await using site = await startSite(1);
     await site.boot("server-1");
     await unmark(site);
-    expect(await site.run(CREATE)).toMatchObject(failure("none of this directory's tokens"));
+    const empty = await site.run(`${CREATE} -new-cluster`);
+    expect(empty).toMatchObject(failure("none of this directory's tokens"));
     expect(await site.run(`${CREATE} -recreate`)).toMatchObject(SUCCESS);
   });
 
@@ -121,11 +122,25 @@ describe("secure create-tokens", () => {
     expect(await site.run(CREATE)).toMatchObject(SUCCESS);
   });
 
-  test("creates no empty cluster from files of an unknown age", async () => {
+  test("creates an empty cluster from a copy of new files only with -new-cluster", async () => {
     await using site = await initSecureWorld(1);
-    await site.clock.until(updateRecord(site.platform, "secure", () => ({ addedAtMs: {} })));
+    const { disk } = site.platform;
+    await site.clock.until(disk.replace("secure/.new-dc1", new Uint8Array(0)));
+    const [server] = await bootAll(site, 1);
+    expect(await site.run(CREATE)).toMatchObject(failure("files of dc1 in secure are a copy"));
+    expect(await hasLog(server)).toBe(false);
+    expect(await site.run(`${CREATE} -new-cluster`)).toMatchObject(SUCCESS);
+  });
+
+  test("creates no second cluster after a checkout of the first day's record", async () => {
+    await using site = await initSecureWorld(1);
     await bootAll(site, 1);
-    expect(await site.run(CREATE)).toMatchObject(failure("files of dc1 have an unknown age"));
+    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
+    await unmark(site);
+
+    const [wiped] = await bootAll(site, 1);
+    expect(await site.run(CREATE)).toMatchObject(failure("pass -new-cluster"));
+    expect(await hasLog(wiped)).toBe(false);
   });
 
   test("new certificates don't make an old datacenter's files count as new", async () => {
@@ -137,7 +152,9 @@ describe("secure create-tokens", () => {
     await bootAll(site, 1);
     expect((await site.run(`${CREATE} -new-cluster`)).stdout).toContain("the cluster of dc1.");
     await site.boot("dc2-server-1");
-    expect(await site.run(CREATE)).toMatchObject(failure("files of dc2 are more than a day old"));
+    expect(await site.run(CREATE)).toMatchObject(
+      failure("files of dc2 in secure are more than a day old"),
+    );
   });
 
   test("creates no empty cluster while the servers' backup location has a backup", async () => {
@@ -279,7 +296,7 @@ describe("backup restore -new-cluster", () => {
     await site.clock.run(2 * DAY_MS);
     const [server, secondary] = [await site.boot("server-1"), await site.boot("dc2-server-1")];
     expect(await site.run(RESTORE)).toMatchObject(
-      failure("The files of dc2 are more than a day old"),
+      failure("The files of dc2 in secure are more than a day old"),
     );
     expect(await server.json("GET /v1/kv/color?raw")).toBe(1);
     expect(await hasLog(secondary)).toBe(false);

@@ -6,7 +6,6 @@
  * asks the others, and refuses unless each of them answers that it is empty.
  */
 import { validateCreation } from "../../model/index.ts";
-import type { Platform } from "../../platform/index.ts";
 import { parseApiAddress, readApiConfig } from "../api/api-config.ts";
 import { Failure, prefixErrors, type CommandContext } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
@@ -16,8 +15,9 @@ import { httpsUrlOf } from "./cluster-files.ts";
 import { FirstServer, type NewBackup } from "./create-request.ts";
 import {
   readOptionalFile,
+  recordCreated,
   serversOf,
-  updateRecord,
+  validateNew,
   writeFile,
   type ClusterDirectory,
   type Machine,
@@ -29,13 +29,10 @@ import {
  */
 const UNFINISHED_RESTORE = "operator/unfinished-restore";
 
-/** The age up to which a datacenter's files count as new. */
-const NEW_FILES_MS = 24 * 3_600_000;
-
 export const newClusterFlag = flag(
   "bool",
   "new-cluster",
-  "Create an empty cluster even if its files are more than a day old.",
+  "Create an empty cluster even if its files are a copy, or more than a day old.",
 );
 
 export interface Creation {
@@ -111,30 +108,12 @@ async function createCluster(
   const earlier = await readOptionalFile(platform.disk, path);
   const beforeRequest = async (): Promise<void> => {
     if (backup !== undefined) return await writeFile(platform.disk, path, backup.name);
-    const doubt = allowsEmpty ? undefined : validateAge(platform, directory, datacenter);
+    const doubt = allowsEmpty ? undefined : await validateNew(platform, directory, datacenter);
     if (doubt !== undefined) throw new Failure(doubt);
   };
   await server.create(backup, beforeRequest);
-  await updateRecord(platform, root, ({ created }) => ({
-    created: [...new Set([...created, datacenter])],
-  }));
+  await recordCreated(platform, root, datacenter);
   await server.waitForVoters(backup && (backup.isNamed ? [backup.name] : [backup.name, earlier]));
-}
-
-/**
- * Returns why the operator must ask for an empty cluster. A copy of the directory from before the
- * creation looks the same as a new directory, and servers that have lost their disks look new too.
- * Only the age of the files tells a first installation from such a loss.
- */
-export function validateAge(
-  { clock }: Platform,
-  { root, record }: ClusterDirectory,
-  datacenter: string,
-): string | undefined {
-  const ageMs = clock.wallMs() - (record.addedAtMs[datacenter] ?? Infinity);
-  if (Math.abs(ageMs) < NEW_FILES_MS) return undefined;
-  const age = ageMs > 0 ? "are more than a day old" : "have an unknown age";
-  return `The files of ${datacenter} ${age}, so ${root} may be a copy from before its cluster was created. If you've lost that cluster, restore a backup (docs/runbooks/restore.md#after-losing-all-servers). To create an empty cluster, pass -new-cluster to rollcall secure push or rollcall secure create-tokens.`;
 }
 
 const isReadReplica = (setting: Machine["setting"]): boolean =>

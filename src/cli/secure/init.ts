@@ -8,7 +8,7 @@ import { Failure, type Command } from "../base/command.ts";
 import { flag } from "../base/flags.ts";
 import { daysFlag, readDays } from "./certificates/index.ts";
 import { DEFAULT_CONFIG_DIR, quote, readServerAddresses } from "./cluster-files.ts";
-import { createDirectory, readDirectory } from "./directory/index.ts";
+import { changeDirectory, createDirectory, readDirectory, recordNew } from "./directory/index.ts";
 import {
   createEncryptionFiles,
   readExistingCluster,
@@ -94,6 +94,9 @@ Usage: rollcall secure init [options] SERVER-ADDRESS...
         domain: flags.text("domain") || "consul",
       };
       await createDirectory(platform, output, await createClusterFiles(platform, options));
+      await changeDirectory(platform, output, () =>
+        recordNew(platform, output, options.datacenter),
+      );
       stdout(describeNewCluster(await readDirectory(platform.disk, output), options.backups));
       return 0;
     }

@@ -104,7 +104,6 @@ export async function createClusterFiles(
     const destination = options.ssh.get(address);
     if (destination !== undefined) ssh[name] = destination;
   }
-  const addedAtMs = { [datacenter]: Math.floor(platform.clock.wallMs()) };
   const below = (directory: string, files: ReadonlyMap<string, string>) =>
     [...files].map(([name, text]) => [`${directory}/${name}`, text] as const);
   return new Map([
@@ -119,6 +118,6 @@ export async function createClusterFiles(
     [TOKEN_RECORD_FILE, `${COMPLETE_RECORD_LINE}\n`],
     ...(await createBackupKeyFiles(platform)),
     ...[...directories].flatMap(([name, files]) => below(name, files)),
-    [RECORD_FILE, encodeRecord({ format: CURRENT_FORMAT, addedAtMs, ssh })],
+    [RECORD_FILE, encodeRecord({ format: CURRENT_FORMAT, ssh })],
   ]);
 }

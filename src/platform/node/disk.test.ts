@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { constants } from "node:fs";
 import {
   chmod,
+  copyFile,
   mkdtemp,
   readdir,
   readFile,
@@ -53,6 +54,19 @@ test.runIf(process.platform === "linux")("deviceOf tells file systems apart", as
     ["/proc", "/proc/self", "/dev"].map((path) => nodeDisk.deviceOf(path)),
   );
   expect([proc === self, proc === dev]).toEqual([true, false]);
+});
+
+test("identityOf follows a file that moves, and tells it from a copy", async () => {
+  const [first, moved] = [join(directory, "first"), join(directory, "moved")];
+  await writeFile(first, "");
+  const identity = await nodeDisk.identityOf(first);
+  await nodeDisk.rename(first, moved);
+  expect(await nodeDisk.identityOf(first)).toBeUndefined();
+
+  await copyFile(moved, first);
+  await chmod(moved, 0o400);
+  expect(await nodeDisk.identityOf(moved)).toBe(identity);
+  expect([identity, undefined]).not.toContain(await nodeDisk.identityOf(first));
 });
 
 test("isOpenToOthers tells whether a directory is private", async () => {

@@ -27,6 +27,7 @@ export const nodeDisk: Disk = {
   makeDirectory,
   isOpenToOthers,
   deviceOf,
+  identityOf,
   remove: (path) => removeWith(fs.unlink, path),
   removeDirectory: (path) => removeWith(fs.rmdir, path),
   open: openFile,
@@ -203,6 +204,17 @@ async function deviceOf(path: string): Promise<string> {
   try {
     return String((await fs.stat(path, { bigint: true })).dev);
   } catch (error) {
+    throw diskError("stat", path, error);
+  }
+}
+
+async function identityOf(path: string): Promise<string | undefined> {
+  try {
+    // A new file often gets the inode of one that was just deleted.
+    const { ino, birthtimeNs } = await fs.stat(path, { bigint: true });
+    return `${ino}-${birthtimeNs}`;
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT") return undefined;
     throw diskError("stat", path, error);
   }
 }

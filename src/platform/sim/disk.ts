@@ -53,6 +53,8 @@ export class SimDisk implements Disk {
   readonly #replacements = new Set<Replacement>();
   readonly #locked = new Set<string>();
   readonly #hangs = new Set<Readonly<{ blocks: CallFilter; released: Promise<void> }>>();
+  readonly #identities = new WeakMap<DiskContent, number>();
+  #identityCount = 0;
   #crashCount = 0;
 
   constructor(random: SimRandom) {
@@ -156,6 +158,13 @@ export class SimDisk implements Disk {
   /** Each directory in `/mnt` stands for a device of its own. */
   async deviceOf(path: string): Promise<string> {
     return /^\/mnt\/[^/]+/.exec(path)?.[0] ?? "/";
+  }
+
+  async identityOf(path: string): Promise<string | undefined> {
+    const content = this.#files.get(resolve("/", path));
+    if (content === undefined) return undefined;
+    if (!this.#identities.has(content)) this.#identities.set(content, ++this.#identityCount);
+    return String(this.#identities.get(content));
   }
 
   async isOpenToOthers(): Promise<boolean> {

@@ -158,6 +158,7 @@ export function processDisk(disk: Disk, life: ProcessLifetime): Disk {
     makeDirectory: (path) => unlessEnded(() => disk.makeDirectory(path)),
     realPath: (path) => unlessEnded(() => disk.realPath(path)),
     deviceOf: (path) => unlessEnded(() => disk.deviceOf(path)),
+    identityOf: (path) => unlessEnded(() => disk.identityOf(path)),
     isOpenToOthers: (directory) => unlessEnded(() => disk.isOpenToOthers(directory)),
     remove: (path) => unlessEnded(() => disk.remove(path)),
     removeDirectory: (path) => unlessEnded(() => disk.removeDirectory(path)),

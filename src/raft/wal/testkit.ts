@@ -203,6 +203,7 @@ export class StoppingDisk implements Disk {
 
   realPath = (path: string) => this.#disk.realPath(path);
   deviceOf = (path: string) => this.#disk.deviceOf(path);
+  identityOf = (path: string) => this.#disk.identityOf(path);
   isOpenToOthers = (directory: string) => this.#disk.isOpenToOthers(directory);
   lock: Disk["lock"] = (directory, onLost) => this.#disk.lock(directory, onLost);
   freeBytes = (directory: string) => this.#disk.freeBytes(directory);

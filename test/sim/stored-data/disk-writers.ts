@@ -86,8 +86,8 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("platform/saved-file", 2, APPS, "run-*.json", "upstreams/db-*.json", "upstreams/*.query-*.json"),
 
   // The files of `secure` and `tls`.
-  // This file is empty, and only its name is read.
-  neverRead("cli/secure/directory/change-directory", 3, ".awaits-tokens"),
+  // These files are empty, and only their names and identities are read.
+  neverRead("cli/secure/directory/change-directory", 3, ".awaits-tokens", ".new-*"),
   stored("cli/secure/directory/change-directory", 3, "4.0.0/secure-record", "cluster.json", "cluster.hcl",
     "intermediate-ca-key.pem", "server/*.hcl", "nodes/*/tls/*.pem", "users/*/*"),
   stored("cli/secure/directory/change-directory", 3, SECURE, "authority/*.pem", "operator/*.pem",

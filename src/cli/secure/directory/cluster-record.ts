@@ -32,6 +32,8 @@ export interface ClusterRecord {
   readonly format: number;
   /** When each datacenter was added to the directory, in milliseconds since 1970. */
   readonly addedAtMs: Readonly<Record<string, number>>;
+  /** The identity of each datacenter's marker file, which no copy has (new-datacenter.ts). */
+  readonly markers: Readonly<Record<string, string>>;
   /** The datacenters that were created, and that only a restore may create again. */
   readonly created: readonly string[];
   /** The IDs of all pushes, the oldest first. */
@@ -54,6 +56,7 @@ const decode = jsonDecoder(
   struct("ClusterRecord", {
     format: int(),
     addedAtMs: map(int()),
+    markers: map(text()),
     created: texts,
     pushes: texts,
     ssh: map(text()),
@@ -96,6 +99,7 @@ export async function readRecord(disk: Disk, root: string): Promise<ClusterRecor
     return {
       format: stored.format,
       addedAtMs: { ...stored.addedAtMs },
+      markers: { ...stored.markers },
       created: stored.created ?? [],
       pushes: stored.pushes ?? [],
       ssh: { ...stored.ssh },

@@ -23,5 +23,6 @@ export * from "./cluster-record.ts";
 export * from "./derived-files.ts";
 export * from "./files-of.ts";
 export * from "./find-directory.ts";
+export * from "./new-datacenter.ts";
 export * from "./read-files.ts";
 export * from "./ssh-destination.ts";

@@ -3,8 +3,7 @@ import { basename, dirname } from "node:path";
 import { parseBackupName } from "../../../server/backup/index.ts";
 import { readBackup, type VerifiedBackup } from "../../backup/restore.ts";
 import { Failure } from "../../base/command.ts";
-import { validateAge } from "../create-cluster.ts";
-import type { RemovedName } from "../directory/index.ts";
+import { validateNew, type RemovedName } from "../directory/index.ts";
 import type { MachineFacts } from "../machine/requests.ts";
 import { formatParagraphs, formatTargets } from "./format-plan.ts";
 import { nextToRestart } from "./quorum.ts";
@@ -170,7 +169,7 @@ async function validateCluster({ context, directory }: Push, plan: DatacenterPla
   const nodes = group.servers.map(({ node }) => node);
   if (isNew) {
     if (backup === undefined && !context.flags.bool("new-cluster")) {
-      const doubt = validateAge(context.platform, directory, group.datacenter);
+      const doubt = await validateNew(context.platform, directory, group.datacenter);
       if (doubt !== undefined) return doubt;
     }
     const missing = nodes.filter((node) => !answering.includes(node) && !targetOf(node));

@@ -139,7 +139,8 @@ class CreationRun {
   #command(directory: string, kind: "create" | "restore"): void {
     if (kind === "restore" && !this.#hasBackup) return;
     const name = kind === "create" ? "secure create-tokens" : "backup restore -new-cluster";
-    const line = `${name} -directory=${directory} -timeout=30s`;
+    const consent = kind === "create" && directory === "copy" ? " -new-cluster" : "";
+    const line = `${name}${consent} -directory=${directory} -timeout=30s`;
     const running = async (): Promise<void> => {
       const { created } = JSON.parse(await this.#site.read(`${directory}/cluster.json`));
       const wasMarked: boolean = created?.includes("dc1") ?? false;

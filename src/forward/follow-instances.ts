@@ -72,7 +72,7 @@ export async function followInstances(options: FollowOptions, signal: AbortSigna
       beganMs = clock.now();
       const list = await reader.read({ index, allowsStale }, signal);
       publisher.publish({ state: list.state, instances: await publisher.filter(list.instances) });
-      connections.cutOff(list.demoted, list.instances);
+      connections.cutOff(await list.findDemoted(), list.instances);
       // After a restart, saved instances would count as those that were healthy last.
       if (list.state !== "fail-open") await saved.save(list.instances);
       allowsStale = false;

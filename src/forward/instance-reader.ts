@@ -67,8 +67,11 @@ export interface InstanceList {
 export interface Reading extends InstanceList {
   /** The index for the next read. */
   readonly index: number;
-  /** Those of the connected instances that are still registered, but have lost the selected tag. */
-  readonly demoted: ReadonlySet<Instance>;
+  /**
+   * Returns those of the connected instances that are still registered, but have lost the selected
+   * tag. Call it once the list is in use: until then, they can get new connections.
+   */
+  readonly findDemoted: () => Promise<ReadonlySet<Instance>>;
 }
 
 interface Lookup {
@@ -150,7 +153,7 @@ export class InstanceReader {
 
     const isFailing = !isFinal && (lookup.all ?? []).length > 0;
     this.#failing = isFailing ? await this.#readFailingOpen(query, signal) : undefined;
-    const common = { index: lookup.index, demoted: await this.#findDemoted(lookup, signal) };
+    const common = { index: lookup.index, findDemoted: () => this.#findDemoted(lookup, signal) };
     if (this.#failing !== undefined && this.#failing.length > 0) {
       return { state: "fail-open", instances: this.#failing, ...common };
     }
@@ -277,7 +280,7 @@ export class InstanceReader {
     });
 
     for (const instances of catalogs.values()) {
-      // A datacenter that is down must not delay the list of the one that has replaced it.
+      // A datacenter that is down must not delay the next list of the one that has replaced it.
       using deadline = deadlineSignal(clock, DEMOTION_TIMEOUT_MS, { signal });
       const reading = this.#entriesBeside(instances[0]!, lookup.all, deadline.signal);
       const entries = await reading.catch(() => undefined);

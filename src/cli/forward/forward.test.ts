@@ -285,6 +285,33 @@ test("does not complete a connection to an instance that loses its tag meanwhile
   expect(await askOn(platform, pending)).toBe("closed");
 });
 
+test.each([
+  ["opens", 0, "a"],
+  ["begins to dial", 3000, "closed"],
+])("closes a connection that %s just before a list without its tag", async (_, dialMs, first) => {
+  await using world = await setUp();
+  const { platform, clock } = world;
+  const { network } = platform;
+  await world.register("a", { Tags: ["primary"] });
+  // An instance with the number of the local port makes each list wait for a name lookup.
+  await world.register("b", { Tags: ["primary"], Port: 9191 });
+  await using forward = await startForward(platform, "primary.db.service:9191");
+
+  const wait = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+  vi.spyOn(network, "resolve").mockImplementation((host) => wait(2000).then(() => [host]));
+  const connectAtOnce = network.connect.bind(network);
+  vi.spyOn(network, "connect").mockImplementation(async (address, options) => {
+    if ("host" in address && address.host === HOSTS.a) await wait(dialMs);
+    return connectAtOnce(address, options);
+  });
+  await world.register("a");
+  const late = await connect(platform);
+  expect(await askOn(platform, late)).toBe(first);
+
+  await clock.run(4000);
+  expect([await askOn(platform, late), forward.count("closing its")]).toEqual(["closed", 1]);
+});
+
 test("logs a bounded number of lines if many instances refuse", async () => {
   await using world = await setUp();
   const Ops = Array.from({ length: 60 }, (_, at) => ({

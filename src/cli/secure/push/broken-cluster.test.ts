@@ -111,6 +111,16 @@ test("restarts no server if another one dies during its installation", SLOW, asy
   expect(stderr).toContain("isn't safe");
 });
 
+test("restarts neither of two voters while the third server is gone", SLOW, async () => {
+  await using fleet = await SimFleet.running();
+  await fleet.world.clock.until(fleet.at(SERVERS[2]).agent.leave());
+  fleet.destroy(SERVERS[2]);
+  await fleet.operator.write("secure/server/own.hcl", RESTARTS);
+  const { stderr } = await fleet.push(["-yes"]);
+  expect(fleet.starts).toEqual([]);
+  expect(stderr).toContain("only 1 of 2 voters");
+});
+
 test("restarts the leaderless majority of a cluster that has a dead server", SLOW, async () => {
   await using fleet = await SimFleet.running();
   fleet.destroy(SERVERS[0]);

@@ -130,6 +130,8 @@ test("a server that starts but stays behind stops this push and the next", SLOW,
   expect(exitCode).toBe(1);
   expect(stderr).toMatch(/hasn't caught up with the leader.*keeps running with its new files/s);
   expect(await expectRefusal(fleet, "-yes")).toMatch(/server-\d is running, but hasn't caught up/);
+  const other = `server-${servers.findIndex((one) => one !== fleet.starts[0]) + 1}`;
+  expect(await expectRefusal(fleet, "-yes", other)).toContain("is running, but hasn't caught up");
   expect(fleet.starts).toHaveLength(1);
 });
 

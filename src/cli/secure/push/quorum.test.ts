@@ -47,13 +47,14 @@ test.each<[string, Stop["kind"], string | undefined]>([
   ["leader", "restart", undefined],
   ["leader", "leave", "only 0 of 1 voters"],
   ["ok leader", "restart", undefined],
+  ["ok leader replica", "restart", undefined],
   ["ok leader", "leave", undefined],
   ["ok leader", "stop", "only 1 of 2 voters"],
 ])("among the servers %j, a %s of the first one meets %j", (states, kind, problem) => {
   const view = viewWith(states);
-  expect(validateStop(view, { node: "s1", kind, running: view.answering })).toEqual(
-    problem && expect.stringContaining(problem),
-  );
+  expect(
+    validateStop(view, { node: "s1", kind, running: view.answering }, states.split(" ").length),
+  ).toEqual(problem && expect.stringContaining(problem));
 });
 
 test.each([

@@ -67,14 +67,23 @@ export interface Stop {
   readonly node: string;
   /** A server that leaves gives up its vote first. After "stop", it keeps its vote for a while. */
   readonly kind: "restart" | "leave" | "stop";
-  /** The servers whose agents are known to run. */
+  /** The servers whose agents are known to run, even if they don't answer. */
   readonly running: readonly string[];
 }
 
-/** Returns why a server may not stop now. */
-export function validateStop(view: QuorumView, stop: Stop): string | undefined {
+/**
+ * Returns why a server may not stop now.
+ *
+ * @param serverCount the number of the datacenter's servers in the directory
+ */
+export function validateStop(
+  view: QuorumView,
+  stop: Stop,
+  serverCount: number,
+): string | undefined {
   const { answering, caughtUp, voters, voterCount, awaitingVote, hasLeader } = view;
-  const { node, kind, running } = stop;
+  const { node, kind } = stop;
+  const running = kind === "restart" ? [...stop.running, ...answering] : stop.running;
   if (answering.length === 0) return "no server answers on its HTTPS port";
   if (!hasLeader) return "the cluster has no leader";
 
@@ -90,7 +99,9 @@ export function validateStop(view: QuorumView, stop: Stop): string | undefined {
   const remainingCount = working.filter((name) => name !== node).length;
   if (remainingCount > voterCount / 2) return undefined;
   // One or two voters never have one to spare. Their restart is a pause, which the plan announces.
-  const isSmall = kind === "restart" ? voterCount <= 2 : kind === "leave" && voterCount === 2;
+  // It announces none for a larger cluster that is down to them, because a server has left.
+  const mayPause = voterCount <= 2 && (serverCount <= 2 || answering.length === serverCount);
+  const isSmall = kind === "restart" ? mayPause : kind === "leave" && voterCount === 2;
   if (isSmall && working.length === voterCount) return undefined;
   return `only ${remainingCount} of ${voterCount} voters would be working, which is no quorum`;
 }

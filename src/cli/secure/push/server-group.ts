@@ -111,7 +111,8 @@ export class ServerGroup implements Disposable {
         !hasLeader && answering.includes(stop.node) && answering.length > this.servers.length / 2;
       if (!isLeaderless) leaderSeenAt = clock.now();
       const isDown = isLeaderless && clock.now() - leaderSeenAt >= LEADERLESS_MS;
-      return isDown && stop.kind === "restart" ? undefined : validateStop(view, stop);
+      if (isDown && stop.kind === "restart") return undefined;
+      return validateStop(view, stop, this.servers.length);
     });
   }
 

@@ -204,3 +204,23 @@ test("takes over 3.0.0, and revokes the shared key after the last client", SLOW,
   }
   expect(await fleet.push(["-dry-run"])).toMatchObject({ exitCode: 0 });
 });
+
+test("doesn't forget a removed client that still has the shared key", SLOW, async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  const shared = await keyOf(fleet, CLIENT);
+  await fleet.secure("renew");
+  await fleet.world.clock.until(
+    updateRecord(fleet.operator.platform, "secure", () => ({
+      sharedKeys: [shared],
+      formerKeys: {},
+    })),
+  );
+  await fleet.secure("remove", "app-1");
+  expect(await fleet.push(["-yes"])).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringMatching(/app-1 \(removed\):\n.*the key that the clients shared/),
+  });
+  await fleet.pushAll("-force", "app-1");
+  await fleet.pushAll();
+  expect(await fleet.at(SERVERS[0]).read(`${CONFIG}/cluster.hcl`)).toContain(shared);
+});

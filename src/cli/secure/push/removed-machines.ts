@@ -25,6 +25,11 @@ export async function readRemains(push: Push, former: Former): Promise<Remains> 
   try {
     const session = await connect(push, former);
     const state = await session?.call("read", { configDir: push.directory.configDir });
+    if (state !== undefined && mayBeSharingClient(push, former, state.keyId)) {
+      const reason =
+        "It has the key that the clients shared, so push can't tell which client it is.";
+      return { kind: "unreachable", reason };
+    }
     if (state === undefined || !former.keys.includes(state.keyId)) return { kind: "gone" };
     return { kind: state.isRunning ? "running" : "stopped" };
   } catch (error) {
@@ -34,6 +39,12 @@ export async function readRemains(push: Push, former: Former): Promise<Remains> 
     await push.sessions.release(former.ssh);
   }
 }
+
+/** A client that was removed before its first push has none of its name's own keys. */
+const mayBeSharingClient = ({ directory }: Push, { ssh, keys }: Former, keyId: string): boolean =>
+  !keys.includes(keyId) &&
+  [...directory.record.sharedKeys, ...directory.record.revokedKeys].includes(keyId) &&
+  !directory.machines.some((machine) => machine.ssh === ssh);
 
 /** Returns undefined if Rollcall isn't installed there. */
 async function connect(push: Push, { ssh }: Former): Promise<SshSession | undefined> {

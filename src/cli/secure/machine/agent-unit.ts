@@ -79,6 +79,8 @@ export async function stopAgent(platform: Platform): Promise<void> {
 
 export async function disableAgent(platform: Platform): Promise<void> {
   await systemctl(platform, "stop", REPLICAS);
+  // The template stands for all of its instances. A machine without a package may lack it.
+  await tryProgram(platform, ["systemctl", "disable", "rollcall-replica@.service"]);
   if ((await readUnit(platform)).command === "") return;
   await systemctl(platform, "disable", "--now", UNIT);
 }

@@ -307,6 +307,7 @@ test("deletes the secrets of a removed name, but not those of its replacement", 
   await machine.write(`${configDir}/.agent.hcl.tmp`, "");
   expect(await retire([(await lab.read()).keyId])).toBe("retired");
   expect([machine.agent.isUp, machine.isEnabled]).toEqual([false, false]);
+  expect(machine.programs).toContain("systemctl disable rollcall-replica@.service");
   const left = ["", "/tls", "/.install"].map((path) =>
     machine.platform.disk.list(configDir + path),
   );

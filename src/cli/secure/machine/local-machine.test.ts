@@ -108,6 +108,14 @@ test.each([
   ]);
 });
 
+test("reloads and records an edit that the directory has too", async () => {
+  await using lab = await startMachine();
+  const own = 'log_level = "debug"';
+  await lab.machine.write(OWN, own);
+  expect(await lab.push(own)).toBe("reload");
+  expect(await lab.plan(own)).toMatchObject({ action: "nothing" });
+});
+
 test("validates the new files together with the machine's own", async () => {
   await using lab = await startMachine();
   await lab.machine.write(`${configDir}/local.hcl`, "bootstrap = true");

@@ -34,7 +34,7 @@ import {
   type InstallRecord,
   type PreviousState,
 } from "./install-record.ts";
-import { planFiles, readFiles, type FilePlan } from "./plan-files.ts";
+import { isRecorded, planFiles, readFiles, type FilePlan } from "./plan-files.ts";
 import { UPLOADED_EXECUTABLE } from "./remote-command.ts";
 import type {
   DesiredState,
@@ -83,7 +83,7 @@ export class LocalMachine implements MachineRequests {
     const plan = { changes, otherFiles, changesExecutable, refusals, warnings };
     if (!unit.isRunning) return { ...plan, action: "start", restartReasons: [] };
 
-    const needsReload = changes.length > 0 || record.pending !== "nothing";
+    const needsReload = changes.length > 0 || record.pending !== "nothing" || !isRecorded(files);
     const restartReasons = [
       ...(changesExecutable || sha256 !== (await this.#hashProcess(unit.pid))
         ? ["a new executable"]

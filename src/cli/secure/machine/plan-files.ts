@@ -77,6 +77,13 @@ export async function planFiles(
   };
 }
 
+/**
+ * Returns whether the record has the new version of every file. It lacks an edit that the directory
+ * has too, which the agent may not have loaded, and which would make the next change a conflict.
+ */
+export const isRecorded = ({ record: { hashes, isComplete }, after }: FilePlan): boolean =>
+  !isComplete || [...after].every(([path, text]) => hashes[path]?.includes(sha256Of(text)));
+
 /** Returns the text of those files that exist. */
 export async function readFiles(
   disk: Disk,

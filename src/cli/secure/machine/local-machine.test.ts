@@ -75,6 +75,7 @@ async function startMachine(format?: "deb" | "rpm", installed?: Uint8Array) {
     push,
     rollBack,
     read,
+    stop: () => world.clock.until(machine.agent.terminate()),
     ...dispose,
   };
 }
@@ -228,8 +229,23 @@ test(
   },
 );
 
+test("doesn't take a running agent's data away", async () => {
+  await using lab = await startMachine();
+  const { machine } = lab;
+  const refusals = [expect.stringContaining("from /var/lib/rollcall to /srv/data")];
+  expect(await lab.plan('data_dir = "/srv/data"')).toMatchObject({ refusals });
+  expect(await lab.plan('data_dir = "/var/lib/rollcall/"')).toMatchObject({ refusals: [] });
+
+  await lab.stop();
+  await lab.push('data_dir = "/srv/data"');
+  expect((await lab.plan("")).refusals).toEqual([expect.stringContaining("from /srv/data to")]);
+  await machine.write(`${configDir}/z.hcl`, 'data_dir = "/srv/data"');
+  expect(await lab.plan("")).toMatchObject({ refusals: [] });
+});
+
 test("lets the agent write to a data directory elsewhere", async () => {
   await using lab = await startMachine();
+  await lab.stop();
   expect((await lab.plan('data_dir = "/a b"')).refusals).toEqual([
     expect.stringContaining('"/a b"'),
   ]);
@@ -244,7 +260,9 @@ test("lets the agent write to a data directory elsewhere", async () => {
 test("a server that goes back to its old data directory may write to it again", async () => {
   await using lab = await startMachine();
   const { machine } = lab;
+  await lab.stop();
   await lab.push('data_dir = "/srv/old"');
+  await lab.stop();
   machine.failsStart = async () => (await machine.read(DROP_IN)).includes("/srv/new");
   await expect(lab.push('data_dir = "/srv/new"')).rejects.toThrow("failed");
   expect(await lab.rollBack()).toMatchObject({ isRunning: true });

@@ -1,5 +1,6 @@
 /** Answers the requests of `push` on the machine on which it runs. */
 import { X509Certificate } from "node:crypto";
+import { relative } from "node:path/posix";
 import { messageOf } from "../../../errors/index.ts";
 import type { Platform } from "../../../platform/index.ts";
 import { publicKeyId } from "../../../tls/index.ts";
@@ -235,12 +236,23 @@ export class LocalMachine implements MachineRequests {
     const service = await planService(platform, files, options);
     const validation = await validateFiles(platform, next, files);
     const refusals = [...files.refusals, ...service.refusals, ...validation.refusals];
+    const move = unit.isRunning ? await this.#validateDataDirectory(files) : undefined;
+    if (move !== undefined) refusals.push(move);
     const isBare = installed === "";
     if (!isBare && (await disk.realPath(path)).includes("/node_modules/")) {
       refusals.push("npm has installed Rollcall here. Use rollcall secure export for its files.");
     }
     const warnings = [...describeCopies(files), ...service.warnings, ...validation.warnings];
     return { files, service, unit, sha256, isBare, changesExecutable, refusals, warnings };
+  }
+
+  /** A restart with another data directory would bring the agent back without its data. */
+  async #validateDataDirectory({ target, before, after }: FilePlan): Promise<string | undefined> {
+    const current = await this.#readConfigFiles(target);
+    const next = new Map([...[...current].filter(([path]) => !before.has(path)), ...after]);
+    const [from, to] = [current, next].map((files) => valuesOf(files, "data_dir").at(-1));
+    if (from === undefined || to === undefined || relative(from, to) === "") return undefined;
+    return `data_dir would change from ${from} to ${to}, and push moves no data. On one machine at a time, stop the agent, move the directory, and push that machine by name.`;
   }
 
   /** Returns the state to which `rollBack` returns. An unfinished push has saved a part of it. */

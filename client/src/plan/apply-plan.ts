@@ -5,6 +5,7 @@ import { requireNoHiddenExpiry } from "./hidden-expiry.ts";
 import {
   countOf,
   leaveOut,
+  type LeftOut,
   type Plan,
   type PlanResult,
   type UndoPlan,
@@ -66,15 +67,15 @@ export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Pr
   if (later && created[0] && error === undefined) {
     try {
       for (const step of await later.findDeleted(created)) {
-        const text = "was restored, but another client deleted it during the undo";
-        leftOut.push(leaveOut(step, "changed", `${text}, so check whether it should exist`));
+        const deleted = `another client deleted ${step.kind} ${step.name} during the undo`;
+        leftOut.push(unconfirmed(step, `${deleted}, and the undo brought it back`));
       }
     } catch (thrown) {
       error = thrown as Error;
-      const others =
-        created.length > 1 ? `, with ${countOf(created.length - 1, "other record")}` : "";
-      const text = `was restored${others}, but check the history for deletions by other clients during the undo`;
-      leftOut.push(leaveOut(created[0], "unknown", text));
+      const { kind, name } = created[0];
+      const others = created.length > 1 ? ` or ${countOf(created.length - 1, "other record")}` : "";
+      const text = `the history could not be read to see whether another client deleted ${kind} ${name}${others} during the undo`;
+      leftOut.push(unconfirmed(created[0], text));
     }
   }
 
@@ -87,6 +88,13 @@ export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Pr
   const outcome = unknown.length > 0 ? "unknown" : leftOut.length === 0 ? "done" : partial;
   return { outcome, done, leftOut, error };
 }
+
+const unconfirmed = ({ kind, name }: Write, message: string): LeftOut => ({
+  kind,
+  name,
+  reason: "unconfirmed",
+  message,
+});
 
 /** @returns the steps whose records have changed: then none was made */
 async function write(

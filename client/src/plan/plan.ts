@@ -50,7 +50,7 @@ export interface PlanStep {
   readonly movedKey?: string | undefined;
 }
 
-/** A part of a job that is not done. */
+/** A part of a job that is not done, or whose result needs a check. */
 export interface LeftOut {
   /** The kind of the record. */
   readonly kind: PlanStep["kind"];
@@ -60,8 +60,9 @@ export interface LeftOut {
    * The cause. `changed`: the record is locked or has a later change. `exists`: the key has other
    * content, and `force` is not set. `not-recorded`: only a backup can have the content.
    * `permission`: the token may not read the content. `unsupported`: the API cannot write it.
-   * `not-written`: the plan has stopped before this step. `unknown`: the write has had no response,
-   * or its result could not be checked.
+   * `not-written`: the plan has stopped before this step. `unknown`: the write has had no response.
+   * `unconfirmed`: an undo has restored the record, but another client has deleted it meanwhile, or
+   * may have. A new plan doesn't show that, so check the history.
    */
   readonly reason:
     | "changed"
@@ -70,7 +71,8 @@ export interface LeftOut {
     | "permission"
     | "unsupported"
     | "not-written"
-    | "unknown";
+    | "unknown"
+    | "unconfirmed";
   /** A sentence without its period, such as `key app/color was changed later`. */
   readonly message: string;
 }
@@ -113,8 +115,9 @@ export interface UndoPlan extends Plan {
 /** What {@link Planner.apply} has done, and what it has left out. */
 export interface PlanResult {
   /**
-   * `done`: the whole job is done. `partly-done`: only some of it is. `refused`: nothing was
-   * written. `unknown`: a write has had no response, and may still take effect.
+   * `done`: the whole job is done. `partly-done`: only some of it is, or a step is `unconfirmed`.
+   * `refused`: nothing was written. `unknown`: a write has had no response, and may still take
+   * effect.
    */
   readonly outcome: "done" | "partly-done" | "refused" | "unknown";
   /** The steps that were made. */

@@ -79,7 +79,7 @@ export class History {
     const { done, leftOut, error } = await new Planner(this.#transport).apply(plan);
     if (error !== undefined) throw error;
 
-    const changed = leftOut.find(({ reason }) => reason === "changed");
+    const changed = leftOut.find(({ reason }) => reason === "changed" || reason === "unconfirmed");
     const first = changed ?? leftOut[0];
     if (first === undefined) return;
     const progress = `${done.length} of ${plan.steps.length} records were reverted`;

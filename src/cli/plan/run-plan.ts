@@ -15,6 +15,8 @@ const ADVICE: Readonly<Record<LeftOut["reason"], string>> = {
   unsupported: "",
   "not-written": REPEAT,
   unknown: REPEAT,
+  unconfirmed:
+    'Look for deletions during the undo with "rollcall history", and delete any restored record that should not exist.',
 };
 
 export const connectPlanner = (context: CommandContext, api: ApiClient): Promise<Planner> =>
@@ -53,13 +55,14 @@ export async function applyPlan(
   const { outcome, done, leftOut, error } = await planner.apply(plan);
   if (outcome === "done") return done;
 
+  const areAllMade = leftOut.every(({ reason }) => reason === "unconfirmed");
   const summary = {
     refused: "Nothing was changed",
-    "partly-done": `${describeDone(done)}, but the job is incomplete`,
+    "partly-done": `${describeDone(done)}, but ${areAllMade ? "you need to check the result" : "the job is incomplete"}`,
     unknown: `The outcome of a write is unknown${done.length > 0 ? `. ${describeDone(done)} before it` : ""}`,
   }[outcome];
   const lines = [
-    `Error! ${summary}${error === undefined ? "" : `: ${describe(error)}`}. Left out:`,
+    `Error! ${summary}${error === undefined ? "" : `: ${describe(error)}`}.${areAllMade ? "" : " Left out:"}`,
     ...leftOut.map(({ message }) => `  ${inline(message)}`),
     ...new Set(leftOut.map(({ reason }) => ADVICE[reason]).filter(Boolean)),
   ];

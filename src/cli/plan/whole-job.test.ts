@@ -8,6 +8,8 @@ const TERMINAL = { terminalSize: () => ({ columns: 80, rows: 24 }) };
 const BACKUP = "dc1-20261222T100000Z-40-aaaaaaaa.snap";
 const ALL_BUT_SECRET =
   'key_prefix "" { policy = "write" } key_prefix "old/secret/" { policy = "deny" }';
+const CHECK_HISTORY =
+  'Look for deletions during the undo with "rollcall history", and delete any restored record that should not exist.\n';
 const failure = (pattern: RegExp) => ({
   exitCode: 1,
   output: expect.stringMatching(pattern) as string,
@@ -278,8 +280,13 @@ test("an undo says that another client has deleted a key just before it was rest
       }, clock),
   };
 
-  const result = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
-  expect(result).toEqual(failure(/key a was restored, but another client deleted it/));
+  const { exitCode, output } = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
+  expect([exitCode, output.slice(output.indexOf("Error!"))]).toEqual([
+    1,
+    `Error! Reverted 1 of 1 change, but you need to check the result.
+  another client deleted key a during the undo, and the undo brought it back
+${CHECK_HISTORY}`,
+  ]);
   expect(await lab.read()).toEqual({ a: "1" });
 });
 
@@ -297,9 +304,13 @@ test("an undo says that it could not read the history after its last write", asy
       }, clock),
   };
 
-  const result = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
-  const doubt = /No cluster leader.*\n.*was restored, with 1 other record, but check the history/;
-  expect(result).toEqual(failure(doubt));
+  const { exitCode, output } = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
+  expect([exitCode, output.slice(output.indexOf("Error!"))]).toEqual([
+    1,
+    `Error! Reverted 2 of 2 changes, but you need to check the result: No cluster leader.
+  the history could not be read to see whether another client deleted key old/a or 1 other record during the undo
+${CHECK_HISTORY}`,
+  ]);
   expect(await lab.read()).toEqual({ "old/a": "1", "old/b": "1" });
 });
 

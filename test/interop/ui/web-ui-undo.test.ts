@@ -111,6 +111,25 @@ test("lists each transaction of a large move, and undoes all of them", async () 
   expect(await keysUnder("moved/new/")).toEqual([]);
 });
 
+const NO_LEADER = { status: 500, body: "No cluster leader" };
+
+test("asks for a check if an undo cannot read the history after its last write", async () => {
+  await putKeys("unchecked/", 2);
+  await dc1.kv.deleteTree("unchecked/");
+  await visit(`dc1/changes?undo=${await lastIndex()}`);
+  await button("Undo", dialog()).waitFor();
+  await page.route(/v1\/history/, async (route) =>
+    (await keysUnder("unchecked/")).length > 0 ? route.fulfill(NO_LEADER) : route.continue(),
+  );
+  await button("Undo", dialog()).click();
+
+  await dialog().getByRole("heading", { name: "Can't prepare the preview" }).waitFor();
+  expect(await dialog().locator(".action-problem p").innerText()).toBe(
+    "Made 2 changes, but the history could not be read to see whether another client deleted key unchecked/0 or 1 other record during the undo: the cluster has no leader. Look for deletions during the undo in Changes, and delete any restored record that should not exist.",
+  );
+  await page.unrouteAll({ behavior: "wait" });
+});
+
 test("restores the rest of a folder in which one key was created again", async () => {
   await putKeys("rest/", 7);
   await dc1.kv.deleteTree("rest/");

@@ -29,6 +29,8 @@ export const refused = (reason: string): Result => ({ outcome: "refused", text: 
 export const unknown = (reason: string): Result => ({ outcome: "unknown", text: reason });
 
 const NAMED_MAX = 3;
+const CHECK_CHANGES =
+  ". Look for deletions during the undo in Changes, and delete any restored record that should not exist.";
 
 /** @param text the message if the whole plan is done */
 export function resultOfPlan(result: PlanResult, text: string, undo?: Undo): Result {
@@ -43,7 +45,8 @@ export function resultOfPlan(result: PlanResult, text: string, undo?: Undo): Res
 
   const count = result.done.length;
   const made = `${count.toLocaleString("en")} ${count === 1 ? "change" : "changes"}`;
-  return { ...partlyDone(`Made ${made}, but ${problem}`, undo), error };
+  const advice = leftOut.some(({ reason }) => reason === "unconfirmed") ? CHECK_CHANGES : "";
+  return { ...partlyDone(`Made ${made}, but ${problem}${advice}`, undo), error };
 }
 
 /** Returns the Undo of the user's own changes to keys. It never overwrites a later change. */

@@ -2,7 +2,7 @@
  * The preview of an undo, or the reason why it is refused. The client makes the plan and the
  * writes.
  */
-import { UndoError, type Client, type UndoPlan } from "@rollcall/client";
+import { PlanError, UndoError, type Client, type UndoPlan } from "@rollcall/client";
 import { useAction } from "../api/action.ts";
 import { client, datacenter } from "../api/connection.ts";
 import { describeError } from "../api/errors.ts";
@@ -71,7 +71,9 @@ export function UndoDialog({ index, folder }: UndoDialogProps) {
         ? `Undo this change in ${owner}`
         : error === undefined
           ? "Preparing the preview"
-          : "This change cannot be undone";
+          : error instanceof UndoError || error instanceof PlanError
+            ? "This change cannot be undone"
+            : "Can't prepare the preview";
 
   return (
     <Dialog title="Undo" class={steps.length > 0 ? "wide" : ""} onClose={close}>

@@ -130,6 +130,25 @@ test("asks for a check if an undo cannot read the history after its last write",
   await page.unrouteAll({ behavior: "wait" });
 });
 
+test("says that it cannot read the versions of a deleted key", async () => {
+  await dc1.kv.put("unread/a", "1");
+  await dc1.kv.delete("unread/a");
+  await page.route(/v1\/kv\/.*versions/, (route) => route.fulfill(NO_LEADER));
+  await visit("dc1/kv/unread/a/edit");
+  await shows("Can't load earlier versions: the cluster has no leader");
+});
+
+test("does not offer to create a key if the search for it has failed", async () => {
+  await dc1.kv.put("unsearched/a", "1");
+  await page.route(/v1\/kv\/.*keys/, (route) => route.fulfill(NO_LEADER));
+  await visit("dc1/services");
+  await shows("cart");
+  await page.keyboard.press("/");
+  await page.getByRole("combobox", { name: "Search" }).fill("unsearched/a");
+  await shows("Can't search keys: the cluster has no leader");
+  expect(await page.getByText("Create unsearched/a").count()).toBe(0);
+});
+
 test("restores the rest of a folder in which one key was created again", async () => {
   await putKeys("rest/", 7);
   await dc1.kv.deleteTree("rest/");

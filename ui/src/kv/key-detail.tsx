@@ -11,7 +11,7 @@ import { Card, MoreLink } from "../components/card.tsx";
 import { countOf } from "../components/count-of.ts";
 import { Icon } from "../components/icon.tsx";
 import { Segmented } from "../components/tabs.tsx";
-import { actionOf, bylineOf, HiddenVersions, useVersions } from "./key-history.tsx";
+import { actionOf, bylineOf, HiddenVersions, useVersions, VersionsError } from "./key-history.tsx";
 import { editOf, useKeyDraft } from "./key-edit.ts";
 import { useReplication, type FolderRollout } from "./read-folder.ts";
 import { ValueDiff, ValueView } from "../values/value-view.tsx";
@@ -33,7 +33,7 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
   const source = useReplication(name);
   const canChange = isWritable && source === undefined;
 
-  const versions = useVersions(name, ModifyIndex);
+  const { versions, error } = useVersions(name, ModifyIndex);
   const previous = versions[0]?.index === ModifyIndex ? versions[1]?.entry : undefined;
   const counts = useMemo(() => countInstances(name, versions, rollouts), [versions, rollouts]);
 
@@ -106,6 +106,7 @@ export function KeyDetail({ dc, entry, writes, rollouts }: KeyDetailProps) {
             </li>
           ))}
         </ol>
+        {error && <VersionsError error={error} />}
         {!isWritable && <HiddenVersions dc={dc} name={name} />}
       </Card>
     </div>

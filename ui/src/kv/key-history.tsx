@@ -6,6 +6,7 @@ import type { KvEntry, KvVersion, StateChange } from "@rollcall/client";
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { client } from "../api/connection.ts";
+import { describeError, isForbidden } from "../api/errors.ts";
 import { hrefOf } from "../navigation/location.ts";
 import { parseTimeMs, wallMs } from "../browser.ts";
 import { authorName } from "../changes/changes.ts";
@@ -16,22 +17,34 @@ import { ValueDiff } from "../values/value-view.tsx";
 
 /**
  * Returns the versions, latest first; none if the servers keep none, or the token may not write the
- * key.
+ * key. After any other failure, there is also its `error`.
  *
  * @param index of the current version: another one loads them again
  */
-export function useVersions(name: string, index: number): readonly KvVersion[] {
-  const [versions, setVersions] = useState<readonly KvVersion[]>([]);
+export function useVersions(name: string, index: number) {
+  const [found, setFound] = useState<{ versions: readonly KvVersion[]; error?: Error }>({
+    versions: [],
+  });
   useEffect(() => {
     const stopped = new AbortController();
     client
       .peek()
       .kv.versions(name, { signal: stopped.signal })
-      .then(setVersions, () => setVersions([]));
+      .then(
+        (versions) => setFound({ versions }),
+        (error: Error) => {
+          const isExpected = stopped.signal.aborted || isForbidden(error);
+          setFound(isExpected ? { versions: [] } : { versions: [], error });
+        },
+      );
     return () => stopped.abort();
   }, [name, index]);
-  return versions;
+  return found;
 }
+
+export const VersionsError = ({ error }: Readonly<{ error: Error }>) => (
+  <p class="field-error pad">Can't load earlier versions: {describeError(error)}</p>
+);
 
 /**
  * Describes how long ago a time was.

@@ -20,7 +20,7 @@ import { momentOf } from "../components/time.ts";
 import { lazy } from "../components/lazy.tsx";
 import { FolderReaders } from "./folder-readers.tsx";
 import { KeyActions } from "./key-actions.tsx";
-import { agoText, HiddenVersions, KeyHistory, useVersions } from "./key-history.tsx";
+import { agoText, HiddenVersions, KeyHistory, useVersions, VersionsError } from "./key-history.tsx";
 import { editOf, useKeyDraft } from "./key-edit.ts";
 import { formatOf } from "../editor/kv-value.ts";
 import { textOf } from "../values/value-text.ts";
@@ -58,7 +58,7 @@ export function KeyView({ dc, name }: KeyProps) {
 
 function NoKey({ dc, name }: KeyProps) {
   const folder = folderOf(name);
-  const versions = useVersions(name, 0);
+  const { versions, error } = useVersions(name, 0);
   const isWritable = useAllowed("key", name, "write");
   const { value: edit } = useKeyDraft(name);
   const deletedAt = versions[0]?.entry === undefined ? versions[0]?.time : undefined;
@@ -99,6 +99,7 @@ function NoKey({ dc, name }: KeyProps) {
           <HiddenVersions dc={dc} name={name} />
         </Card>
       )}
+      {error && <VersionsError error={error} />}
       {versions.length > 0 && (
         <KeyHistory
           name={name}
@@ -135,7 +136,7 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
   const current = isDeleted ? undefined : entry;
 
   const obstacle = writeObstacle.value;
-  const versions = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
+  const { versions, error } = useVersions(name, isDeleted ? 0 : entry.ModifyIndex);
   const folder = folderOf(name);
   const readers = useRollouts(folder, String(entry.ModifyIndex));
 
@@ -189,6 +190,7 @@ function Entry({ dc, name, entry, isDeleted }: EntryProps) {
           <HiddenVersions dc={dc} name={name} />
         </Card>
       )}
+      {error && <VersionsError error={error} />}
       {versions.length > 1 && (
         <KeyHistory
           name={name}

@@ -7,6 +7,7 @@ import { tokenName } from "../access/token-name.ts";
 import { agentSettings } from "../agent-settings.ts";
 import { brokenNodes, catalog, overview } from "../api/catalog.ts";
 import { client, datacenter } from "../api/connection.ts";
+import { describeError, isForbidden } from "../api/errors.ts";
 import { hrefOf, localHref, open } from "../navigation/location.ts";
 import { dnsService, searchNames, type Result } from "./search.ts";
 import type { Instance, ServiceHealth } from "../../../src/status/index.ts";
@@ -42,7 +43,7 @@ function OpenSearch() {
   const [selected, setSelected] = useState(0);
   const [limits, setLimits] = useState<Limits>({});
   const wanted = text.trim();
-  const keys = useKeys(wanted, limitOf(limits, "Keys") + 1);
+  const { keys, error: keyError } = useKeys(wanted, limitOf(limits, "Keys") + 1);
   const instances = useInstancesAt(wanted);
   const byId = useFoundById(wanted);
   // Prepares the lists of names before the first letter.
@@ -50,7 +51,7 @@ function OpenSearch() {
   const results =
     wanted === ""
       ? generalActions("")
-      : resultsOf(wanted, { ...byId, keys, instances: instances.value ?? [] }, limits);
+      : resultsOf(wanted, { ...byId, keys, keyError, instances: instances.value ?? [] }, limits);
   const at = Math.min(selected, results.length - 1);
   useEffect(() => {
     document.querySelector(`#result-${at}`)?.scrollIntoView({ block: "nearest" });
@@ -100,6 +101,9 @@ function OpenSearch() {
       {instances.error !== undefined && (
         <p class="field-error pad">{describeAddressSearch(instances)}</p>
       )}
+      {keyError !== undefined && (
+        <p class="field-error pad">Can't search keys: {describeError(keyError)}</p>
+      )}
       <div id="results" role="listbox" aria-label="Results">
         {[...new Set(results.map(({ group }) => group))].map((group) => (
           <div key={group} role="group" aria-label={group}>
@@ -133,19 +137,24 @@ function OpenSearch() {
 }
 
 /** Returns the keys and folders that start with the text, then those that contain it. */
-function useKeys(text: string, limit: number): readonly string[] {
+function useKeys(text: string, limit: number) {
   const read = async ({ kv }: Client, signal: AbortSignal) => {
     const lists = [
       kv.keys(text, { separator: "/", signal }),
       kv.keys("", { search: text, limit, signal }),
     ];
-    // Without `key:list`, one of them can be denied.
-    return [...new Set((await Promise.all(lists.map((list) => list.catch(() => [])))).flat())];
+    return [...new Set((await Promise.all(lists.map((list) => list.catch(noKeys)))).flat())];
   };
   const isKey = text !== "" && !text.includes("://");
-  const { value: keys = [] } = useTypedRead(`${limit} ${text}`, isKey ? read : undefined);
+  const { value = [], error } = useTypedRead(`${limit} ${text}`, isKey ? read : undefined);
   // Until the response arrives, the keys are those of an earlier text.
-  return keys.filter((key) => key.toLowerCase().includes(text.toLowerCase()));
+  return { keys: value.filter((key) => key.toLowerCase().includes(text.toLowerCase())), error };
+}
+
+/** A list can be denied without `key:list`, and a text such as `..` is not allowed in its URL. */
+function noKeys(error: unknown): readonly string[] {
+  if (isForbidden(error) || error instanceof RangeError) return [];
+  throw error;
 }
 
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
@@ -186,11 +195,12 @@ const services = computed(() => {
 /** The results that don't come from memory. */
 interface Found extends FoundById {
   readonly keys: readonly string[];
+  readonly keyError?: Error | undefined;
   readonly instances: readonly Instance[];
 }
 
 function resultsOf(text: string, found: Found, limits: Limits): readonly Result[] {
-  const { keys, instances, session, token: tokenById } = found;
+  const { keys, keyError, instances, session, token: tokenById } = found;
   const href = localHref(text);
   if (href !== undefined) {
     return [{ group: "Link", name: "Open this link here", detail: "", run: () => open(href) }];
@@ -220,7 +230,7 @@ function resultsOf(text: string, found: Found, limits: Limits): readonly Result[
     ...first("Nodes", (max) => nodeResults(text, dc, max)),
     ...first("Instances", (max) => instances.slice(0, max).map((one) => instanceResult(one, dc))),
     ...first("Keys", (max) => keys.slice(0, max).map((key) => keyResult(key, dc))),
-    ...(text.includes("/") && keys.length === 0 ? [newKeyResult(text, dc)] : []),
+    ...(text.includes("/") && keys.length === 0 && !keyError ? [newKeyResult(text, dc)] : []),
     ...first("Tags", (max) => tagResults(text, dc, max)),
     ...generalActions(text),
     ...objectActions(text, services.value, nodes),

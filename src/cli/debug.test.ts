@@ -1,9 +1,11 @@
 import type { Duplex } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { beforeAll, expect, test } from "vitest";
+import { startTestAgent } from "../agent/testkit.ts";
 import { RollcallError } from "../errors/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
-import { startCommandFixture, runScripted } from "./testkit.ts";
+import { runCli } from "./run-cli.ts";
+import { createTestHost, startCommandFixture, runScripted } from "./testkit.ts";
 
 // Loading takes real time, while the tests run in virtual time.
 beforeAll(() => Promise.all([import("./debug.ts"), import("../http/pprof.ts")]));
@@ -81,6 +83,32 @@ test("-since collects the log files that contain lines of this time", async () =
   expect([exitCode, stderr]).toEqual([0, ""]);
   const logs = (await disk.list("/out/logs")) ?? [];
   expect(logs.map(({ name }) => name)).toEqual([logOf(1), "consul.log"]);
+});
+
+test("says that the log is incomplete if its connection is lost", async () => {
+  const agent = await startTestAgent("");
+  const { clock, network } = agent.platform;
+  const connect = network.connect.bind(network);
+  const streams: Duplex[] = [];
+  network.connect = async (...args) => {
+    const stream = await connect(...args);
+    streams.push(stream);
+    return stream;
+  };
+  const times = ["-duration=20s", "-interval=10s"];
+  const { host, output } = createTestHost(agent.platform);
+  const exitCode = runCli(["debug", ...times, "-capture=logs", "-output=/out"], host);
+  await clock.run(1000);
+  // The agent logs this change.
+  await agent.call("PUT /v1/agent/maintenance?enable=true");
+  await clock.run(4000);
+  for (const stream of streams) stream.destroy();
+  await clock.run(16_000);
+  expect([await clock.until(exitCode), output.stderr]).toEqual([
+    0,
+    "==> consul.log is incomplete: the connection to the agent was closed early\n",
+  ]);
+  await clock.until(agent.stop());
 });
 
 test("keeps the recorded data if the agent stops during the recording", async () => {

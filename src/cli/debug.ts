@@ -171,7 +171,9 @@ async function recordIntervals({ context, api, plan, record, stop }: Recording):
   const recordings = [
     profile("profile.prof", "profile", durationMs),
     profile("trace.out", "trace", intervalMs),
-    ...(targets.includes("logs") ? [record("consul.log", readLog(api, ended.signal))] : []),
+    ...(targets.includes("logs")
+      ? [record("consul.log", readLog(context, api, ended.signal))]
+      : []),
   ];
   let metrics = "";
   const readMetrics = async (): Promise<string> =>
@@ -270,7 +272,11 @@ async function readVersion(api: ApiClient): Promise<string> {
 }
 
 /** Returns the logs of the agent until `signal` aborts. */
-async function readLog(api: ApiClient, signal: AbortSignal): Promise<Uint8Array> {
+async function readLog(
+  { stderr }: CommandContext,
+  api: ApiClient,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   try {
     const request = requestOf("GET /v1/agent/monitor", { query: { loglevel: "debug" }, signal });
@@ -278,6 +284,9 @@ async function readLog(api: ApiClient, signal: AbortSignal): Promise<Uint8Array>
   } catch (error) {
     // If the agent has stopped, keep its last log lines.
     if (!signal.aborted && chunks.length === 0) throw error;
+  }
+  if (!signal.aborted) {
+    stderr("==> consul.log is incomplete: the connection to the agent was closed early\n");
   }
   return Buffer.concat(chunks);
 }

@@ -1,87 +1,16 @@
 /** Notifications of a complete server, in virtual time. test/sim/features/ covers clusters. */
 import { describe, expect, test } from "vitest";
-import { runCli } from "../../cli/run-cli.ts";
-import { createTestHost } from "../../cli/testkit.ts";
-import { simPlatform } from "../../platform/sim/index.ts";
 import { formatCrash, PLANNED_OUTPUTS, RUN_META, runCheckId } from "../../status/index.ts";
-import { startTestAgent, writeFile } from "../testkit.ts";
-import { startReceiver } from "./testkit.ts";
-// Before the simulated clock starts: loading takes real time.
-import "../../cli/notify/send-test.ts";
-import "../../cli/status/status.ts";
-import "./index.ts";
-
-const ROOT = "5e551011-0000-4000-8000-000000000001";
-const READER = "5e551011-0000-4000-8000-000000000002";
-const READER_ID = "5e551011-0000-4000-8000-000000000003";
-const ACLS = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${ROOT}" agent = "${ROOT}" } }`;
-const LEAST_RULES =
-  'operator = "read" node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
-const HOST = "10.0.9.1";
-
-const receiverBlock = (name: string, settings = ""): string =>
-  `receiver "${name}" { url = "http://${HOST}/${name}" ${settings} }`;
-const OPS = receiverBlock("ops");
-
-/** Starts a server with ACLs, adds the content of its `notify` block, and awaits the summary. */
-async function startServer(notify = OPS) {
-  const platform = simPlatform({ seed: "notify", hostname: "s1" });
-  const { clock } = platform;
-  const receiver = await startReceiver(platform, HOST);
-  await writeFile(platform, "/etc/notify.hcl", "");
-  const argv = ["-dev", "-bind=127.0.0.1", "-config-file=/etc/notify.hcl"];
-  const agent = await startTestAgent(ACLS, { platform, argv });
-
-  const send = (request: string, body?: unknown, token = ROOT) =>
-    agent.call(request.replace(" ", " /v1/"), JSON.stringify(body), token);
-  const write = async (request: string, body?: unknown): Promise<void> => {
-    const response = await send(request, body);
-    expect(response.status, response.body).toBe(200);
-  };
-  const configure = async (text: string): Promise<void> => {
-    await writeFile(platform, "/etc/notify.hcl", `notify { token = "${READER}" ${text} }`);
-    await clock.until(agent.agent.reload());
-  };
-  const createToken = () =>
-    write("PUT acl/token", { AccessorID: READER_ID, SecretID: READER, Policies: [{ Name: "s" }] });
-  /** Lets time pass, and returns the texts of the messages that `ops` has received since. */
-  const pass = async (seconds: number): Promise<string[]> => {
-    await clock.run(1000 * seconds);
-    return receiver.take().map(({ Text }) => Text);
-  };
-
-  await write("PUT acl/policy", { Name: "s", Rules: LEAST_RULES });
-  await createToken();
-  await configure(notify);
-  return {
-    agent: agent.agent,
-    platform,
-    lines: agent.lines,
-    [Symbol.asyncDispose]: () => agent.stop(),
-    first: await pass(35),
-    receiver,
-    sendRaw: agent.send,
-    send,
-    write,
-    configure,
-    createToken,
-    pass,
-    register: (Service: string, Status: string, check: object = {}, Node = "a") =>
-      write("PUT catalog/register", {
-        Node,
-        Address: "10.0.8.1",
-        Service: { ID: "id", Service },
-        Check: { CheckID: "ready", Name: "ready", ServiceID: "id", Status, ...check },
-      }),
-    async run(...args: string[]) {
-      const { host, output } = createTestHost(platform);
-      const exitCode = await clock.until(runCli(args, host));
-      return { exitCode, text: output.stdout + output.stderr };
-    },
-  };
-}
-
-const AS_ROOT = `-token=${ROOT}`;
+import {
+  AS_ROOT,
+  HOST,
+  OPS,
+  READER,
+  READER_ID,
+  receiverBlock,
+  ROOT,
+  startServer,
+} from "./server.testkit.ts";
 
 test("reports a failed service after 15 s, and its recovery after a minute", async () => {
   await using server = await startServer();
@@ -372,69 +301,6 @@ describe("failures and abuse", () => {
     expect(texts).not.toMatch(/RESOLVED|GONE/);
   });
 
-  test("a receiver that hangs is retried with growing pauses, and delays no other", async () => {
-    await using server = await startServer(`${OPS} ${receiverBlock("team")}`);
-    const { receiver } = server;
-    receiver.take("/team");
-    receiver.respond = (response, { path }) => void (path === "/team" && response.end());
-    await server.register("shop", "critical");
-    await server.pass(21);
-    expect(receiver.take("/team")).toMatchObject([{ OpenCount: 1 }]);
-
-    await server.register("cart", "critical", {}, "b");
-    await server.pass(21);
-    expect(receiver.take("/team")).toMatchObject([{ OpenCount: 2 }]);
-    await server.pass(235);
-    const times = receiver.requests.filter(({ path }) => path === "/ops").map(({ atMs }) => atMs);
-    // Each interval consists of the 10 s of an attempt, and a pause.
-    const intervals = times.slice(2).map((atMs, i) => Math.round((atMs - times[i + 1]!) / 1000));
-    expect(intervals).toEqual([20, 30, 50, 70, 70]);
-
-    const { text } = await server.run("status", AS_ROOT);
-    expect(text).toContain("Notifications warning   s1 sends to ops, team");
-    expect(text).toContain(`s1 cannot deliver to ops at ${HOST}: no response within 10 s`);
-    const failures = /notify\.failed_deliveries","Value":(\d+),"Labels":\{"receiver":"ops"/;
-    const countFailures = async () =>
-      failures.exec((await server.send("GET agent/metrics")).body.replaceAll(/\s/g, ""))?.[1];
-    expect(await countFailures()).toBe("6");
-
-    await server.register("shop", "passing");
-    await server.pass(66);
-    receiver.respond = (response) => void response.end();
-    const newest = (await server.pass(90)).at(-1);
-    expect(newest).toContain("CRITICAL cart");
-    expect(newest).toContain(
-      "RESOLVED shop: 1 of 1 healthy. Not delivered earlier: shop: 0 of 1 healthy. Check: ready, after 6 min",
-    );
-    expect(await countFailures()).toBe("0");
-  });
-
-  test("a problem that opens and ends while deliveries fail is sent once, with its own age", async () => {
-    await using server = await startServer();
-    server.receiver.respond = (response) => void response.writeHead(503).end();
-    await server.register("shop", "critical");
-    await server.pass(60);
-    await server.write("PUT catalog/deregister", { Node: "a" });
-    await server.pass(600);
-    expect(server.lines.join("\n")).toMatch(/Failed to deliver .* problems=services\/shop/);
-
-    server.receiver.respond = (response) => void response.end();
-    expect(await server.pass(200)).toEqual([
-      `Rollcall dc1: no open problems (from s1)
-GONE shop: no instances are registered. Not delivered earlier: shop: 0 of 1 healthy. Check: ready, after 2 min`,
-    ]);
-  });
-
-  test("an error in a response with status 200 is a failure", async () => {
-    await using server = await startServer(receiverBlock("chat", 'format = "dingtalk"'));
-    server.receiver.respond = (response) =>
-      void response.end('{"errcode":310000,"errmsg":"keywords not in content"}');
-    expect(await server.run("notify", "test", AS_ROOT)).toEqual({
-      exitCode: 1,
-      text: "chat: not delivered by s1: status 200: error 310000: keywords not in content\n",
-    });
-  });
-
   test("the heartbeat is called each minute, but only while deliveries work", async () => {
     await using server = await startServer(`${OPS} heartbeat_url = "http://${HOST}/beat"`);
     const { receiver } = server;
@@ -518,35 +384,4 @@ GONE shop: no instances are registered. Not delivered earlier: shop: 0 of 1 heal
     expect(all).not.toContain("s3cr3t");
     expect(all).not.toContain(READER);
   });
-});
-
-test.each([
-  ["slack", 400],
-  ["json", 413],
-])("names fewer problems after a %s receiver has answered %i", async (format, status) => {
-  const ui = 'ui_url = "https://rollcall.ops.example.com/ui/"';
-  await using server = await startServer(`${receiverBlock("ops", `format = "${format}"`)} ${ui}`);
-  const accepted: string[] = [];
-  server.receiver.respond = (response, { body }) => {
-    if (body.length <= 2000) accepted.push(body);
-    response.writeHead(body.length <= 2000 ? 200 : status).end();
-  };
-  for (let at = 0; at < 20; at += 1) {
-    await server.register(`checkout-service-${at}`, "critical", {}, `n${at}`);
-  }
-
-  await server.pass(90);
-  expect(accepted).toEqual([expect.stringMatching(/20 open.*CRITICAL checkout.*and 1\d more/)]);
-});
-
-test("still names the worst problem after a receiver has answered 400", async () => {
-  await using server = await startServer(receiverBlock("ops", 'format = "slack"'));
-  const bodies: string[] = [];
-  server.receiver.respond = (response, { body }) => {
-    response.writeHead(bodies.push(body) === 1 ? 400 : 200).end();
-  };
-  await server.register("checkout", "critical", {}, "n0");
-
-  await server.pass(90);
-  expect(bodies.slice(1)).toEqual([expect.stringContaining("CRITICAL checkout")]);
 });

@@ -312,6 +312,12 @@ test("neither a refusal nor the log quotes a secret of the files", async () => {
   const { refusals } = await lab.plan(watch);
   expect(refusals).toEqual([expect.stringContaining('"args":["curl","(hidden)"]')]);
 
+  for (const typo of ["backup { secret_key = s3cret }", 'acl { tokens { agent "s3cret" } }']) {
+    const [refusal] = (await lab.plan(typo)).refusals;
+    expect(refusal).toMatch(/own\.hcl: At 1:\d+: .*\(hidden\)/);
+    expect(refusal).not.toContain("s3cret");
+  }
+
   await lab.push('acl { tokens { replication = "s3cret-value" } }');
   lab.machine.platform.processes.register("journalctl", async (process) => {
     process.print("[ERROR] could not use s3cret-value");

@@ -18,6 +18,8 @@ const SECRET_MIN_LENGTH = 9;
 /** Matches a UUID, a backup key, and Base64 with padding, such as a gossip key. */
 const SECRET_TEXT =
   /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|AGE-SECRET-KEY-\w+|[\w+/]{22,}={1,2}(?!\w|"\S*")/gi;
+/** Matches what a syntax error quotes. That file can't be parsed, so its secrets are unknown. */
+const QUOTED_SOURCE = /(?<=Unknown token: \d+:\d+ \w+ ).+|(?<=: key ').+(?=' expected)/g;
 
 /** Returns whether an agent loads a file, given its path within the configuration directory. */
 export const isConfigFile = (path: string): boolean => /^[^/]+\.(?:hcl|json)$/.test(path);
@@ -90,6 +92,7 @@ export function hideSecretsInOutput(output: string, files: ReadonlyMap<string, s
   return withoutSecretParts(
     secrets.reduce((text, secret) => text.replaceAll(secret, "(hidden)"), output),
   )
+    .replace(QUOTED_SOURCE, "(hidden)")
     .replace(SECRET_TEXT, "(hidden)")
     .replaceAll("\t", "  ");
 }

@@ -67,6 +67,8 @@ export class ResourceRules {
    */
   readonly #decisiveChars: number;
   #readableIntervals: readonly KeyInterval[] | undefined;
+  /** Where the last search ended. Lists are filtered in order, so the next often ends there too. */
+  #lastPosition = 0;
 
   constructor({ exact, prefix, ignoresCase }: RuleTable, defaultRank: number) {
     this.#defaultRank = defaultRank;
@@ -158,9 +160,22 @@ export class ResourceRules {
     for (const [i, rule] of this.#prefixRules.entries()) yield [this.#prefixes[i] as string, rule];
   }
 
+  /** Returns the index of the last prefix that is not greater than the name, or -1. */
+  #positionOf(name: string): number {
+    const prefixes = this.#prefixes;
+    const last = prefixes[this.#lastPosition];
+    const next = prefixes[this.#lastPosition + 1];
+    if (last === undefined || last > name || (next !== undefined && next <= name)) {
+      const position = lowerBound(prefixes, (prefix) => prefix <= name) - 1;
+      if (position < 0) return position;
+      this.#lastPosition = position;
+    }
+    return this.#lastPosition;
+  }
+
   #findPrefix(name: string): SourcedRule | undefined {
     const prefixes = this.#prefixes;
-    let at = lowerBound(prefixes, (prefix) => prefix <= name) - 1;
+    let at = this.#positionOf(name);
     if (at < 0) return undefined;
     const common = commonLengthOf(prefixes[at] as string, name);
     while (at >= 0 && (prefixes[at] as string).length > common) at = this.#parents[at] as number;

@@ -96,7 +96,7 @@ const RECORD_BYTES = 1024;
 const TEXT_BYTES = 128;
 const REFERENCE_BYTES = 8;
 /** The size of a longer list is estimated from evenly spaced items, to keep that work short. */
-const SAMPLED_ITEMS_MAX = 16_384;
+const SAMPLED_ITEMS_MAX = 256;
 
 /**
  * Estimates the memory that a result needs besides the state. The items of its lists are stored

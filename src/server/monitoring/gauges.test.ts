@@ -16,3 +16,17 @@ test("counts a config entry that Consul has stored and that this version cannot 
     ],
   });
 });
+
+test("the count of config entries follows each write", () => {
+  const store = new Store();
+  const countAfter = (index: number, Op: string, Name: string) => {
+    const Entry = { Kind: "service-defaults", Name };
+    store.apply(index, { type: "ConfigEntry", body: { Datacenter: "dc1", Entry, Op } });
+    return stateGauges(store, { datacenter: "dc1", primaryDatacenter: "dc1" }, 0)
+      .filter(({ name }) => name === "state.config_entries")
+      .reduce((sum, { value }) => sum + value, 0);
+  };
+  expect(countAfter(1, "upsert", "web")).toBe(1);
+  expect(countAfter(2, "upsert", "db")).toBe(2);
+  expect(countAfter(3, "delete", "web")).toBe(1);
+});

@@ -101,6 +101,8 @@ const ENTRY_KINDS = Object.keys(ENTRY_JSON).filter(isConfigEntryKind);
 type Datacenters = Pick<RuntimeConfig, "datacenter" | "primaryDatacenter">;
 
 const readUsage = (view: ReadView) => usageOf(view.nodeCount(), view.instanceGroups());
+const countEntries = ({ configEntries }: ReadView) =>
+  ENTRY_KINDS.map((kind) => ({ kind, count: configEntries.storedCount(kind) }));
 
 export function stateGauges(store: Store, config: Datacenters, wallMs: number): readonly Gauge[] {
   const view = store.view();
@@ -117,9 +119,9 @@ export function stateGauges(store: Store, config: Datacenters, wallMs: number): 
       value,
       labels: [...labels, ["kind", kind]],
     })),
-    ...ENTRY_KINDS.map((kind): Gauge => ({
+    ...store.read("counts of config entries", countEntries).value.map(({ kind, count }): Gauge => ({
       name: "state.config_entries",
-      value: view.configEntries.storedCount(kind),
+      value: count,
       labels: [...labels, ["kind", kind]],
     })),
     { name: "state.peerings", value: view.peerings.all().length, labels },

@@ -4,6 +4,7 @@
  */
 import { RollcallError } from "../../errors/index.ts";
 import { isRedirectedKey, type DirEntry, type KeyVersion } from "../../model/index.ts";
+import { Failure } from "../base/command.ts";
 import { isPathRefused, type ApiClient } from "./api-client.ts";
 import type { runKeyOperation as KeyOperation } from "./kv-transaction.ts";
 import { withExpiry } from "./with-expiry.ts";
@@ -14,6 +15,18 @@ const runKeyOperation: typeof KeyOperation = async (api, operation) =>
 
 /** Such a value fits into a transaction, which has it in base64. */
 const TXN_VALUE_MAX_BYTES = 350_000;
+
+/**
+ * Checks that a key can be watched with a blocking query.
+ *
+ * @throws {Failure} if the key has no path: transactions cannot wait for changes
+ */
+export function checkCanWaitFor(key: string): void {
+  if (!isRedirectedKey(key)) return;
+  throw new Failure(
+    `Cannot wait for changes to ${key}: the HTTP API does not support this for keys with "//", "." or "..". Use another key.`,
+  );
+}
 
 export interface WriteOptions {
   readonly flags?: bigint;

@@ -4,24 +4,11 @@
  */
 import { unexpectedStatus, type ApiResponse } from "../../api/index.ts";
 import { classifyError } from "../../errors/index.ts";
-import { ApiTxnOps, isRedirectedKey, jsonEncoder, type DirEntry } from "../../model/index.ts";
+import { ApiTxnOps, jsonEncoder, type DirEntry } from "../../model/index.ts";
 import type { ApiClient } from "./api-client.ts";
-import { Failure } from "../base/command.ts";
 import { withExpiry } from "./with-expiry.ts";
 
 const encodeOps = jsonEncoder(ApiTxnOps);
-
-/**
- * Checks that a key can be watched with a blocking query.
- *
- * @throws {Failure} if the key has no path: transactions cannot wait for changes
- */
-export function checkCanWaitFor(key: string): void {
-  if (!isRedirectedKey(key)) return;
-  throw new Failure(
-    `Cannot wait for changes to ${key}: the HTTP API does not support this for keys with "//", "." or "..". Use another key.`,
-  );
-}
 
 type KeyOp = NonNullable<NonNullable<NonNullable<ApiTxnOps>[number]>["KV"]>;
 export type KeyOperation = Pick<KeyOp, "Verb" | "Key"> & Partial<KeyOp>;

@@ -22,7 +22,7 @@ import {
   type Interruption,
 } from "../base/command.ts";
 import { flag, type CommandFlags } from "../base/flags.ts";
-import { checkCanWaitFor } from "../api/kv-transaction.ts";
+import { checkCanWaitFor } from "../api/kv-api.ts";
 import {
   acquireTimeout,
   monitorLock,

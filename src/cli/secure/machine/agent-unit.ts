@@ -1,6 +1,6 @@
 /** Controls the agent through systemd. */
-import type { Platform } from "../../../platform/index.ts";
-import { askRestartKeys } from "../../agent/plan-socket.ts";
+import { deadlineSignal, type Platform } from "../../../platform/index.ts";
+import { planSocketOf } from "../../agent/plan-socket.ts";
 import { runProgram, tryProgram } from "./run-program.ts";
 
 const UNIT = "rollcall.service";
@@ -10,6 +10,7 @@ const REPLICAS = "rollcall-replica@*";
 export const RELOAD_SOCKET = "/run/rollcall-reload/socket";
 const SIGUSR2 = "12";
 const LOG_LINES = 30;
+const CONNECT_TIMEOUT_MS = 5000;
 
 export interface UnitState {
   readonly isRunning: boolean;
@@ -69,8 +70,17 @@ async function chooseExtraSignal(platform: Platform, isServer: boolean) {
   const { isRunning, hasRestartSignal } = await readUnit(platform);
   if (!isRunning) return undefined;
   if (!hasRestartSignal) return isServer ? undefined : "SIGKILL";
-  if ((await askRestartKeys(platform, RELOAD_SOCKET, {})) !== undefined) return undefined;
+  if (await hasPlanSocket(platform)) return undefined;
   return isServer ? "SIGTERM" : "SIGKILL";
+}
+
+/** Only an agent of 3.0.0 lacks that socket. A stalled one has it, although it doesn't answer. */
+async function hasPlanSocket({ clock, network }: Platform): Promise<boolean> {
+  using deadline = deadlineSignal(clock, CONNECT_TIMEOUT_MS);
+  const remote = { path: planSocketOf(RELOAD_SOCKET) };
+  const stream = await network.connect(remote, { signal: deadline.signal }).catch(() => undefined);
+  stream?.destroy();
+  return stream !== undefined;
 }
 
 export async function stopAgent(platform: Platform): Promise<void> {

@@ -3,8 +3,10 @@ import { Duplex, PassThrough } from "node:stream";
 import { expect, test } from "vitest";
 import { simWorld } from "../../../agent/simulation/world.testkit.ts";
 import { RollcallError } from "../../../errors/index.ts";
+import { planSocketOf } from "../../agent/plan-socket.ts";
 import { decodeMachineFiles } from "../machine-files.ts";
 import { initCluster } from "../testkit.ts";
+import { RELOAD_SOCKET } from "./agent-unit.ts";
 import { MachineConnection, sha256Of } from "./machine-connection.ts";
 import { PACKAGED_EXECUTABLE, STANDALONE_EXECUTABLE } from "./remote-command.ts";
 import type { DesiredState } from "./requests.ts";
@@ -198,6 +200,20 @@ test.each(["deb", "rpm"] as const)("upgrades 3.0.0 from a .%s by package", async
     "",
     "",
   ]);
+});
+
+test("doesn't take a stalled agent for one of 3.0.0", async () => {
+  await using lab = await startMachine();
+  const { machine } = lab;
+  const { network } = machine.platform;
+  // This closes the sockets, and leaves the agent running.
+  machine.failsStart = () => true;
+  await machine.start();
+  const silent = await network.listen({ path: planSocketOf(RELOAD_SOCKET) }, () => {});
+  machine.failsStart = async () => (await silent[Symbol.asyncDispose](), false);
+
+  await lab.connect((one) => one.call("activate", { configDir, action: "restart" }));
+  expect(machine.programs.filter((one) => one.includes("kill"))).toEqual([]);
 });
 
 test(

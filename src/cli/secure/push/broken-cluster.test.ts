@@ -46,6 +46,17 @@ test("a removed server that refuses to stop is revoked anyway", SLOW, async () =
   await fleet.pushAll();
 });
 
+test("doesn't forget a removed machine that runs without its certificate", SLOW, async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  await fleet.secure("remove", "app-1");
+  await fleet.at(CLIENT).write(`${CONFIG}/tls/certificate.pem`, "");
+  expect(await fleet.push(["-yes"])).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringMatching(/app-1 \(removed\):\n.*certificate is missing or damaged/),
+  });
+  await fleet.pushAll("-force", "app-1");
+});
+
 test("a removed client returns under its name, on its machine", SLOW, async () => {
   await using fleet = await SimFleet.running([SERVERS[0]]);
   await fleet.secure("remove", "app-1");

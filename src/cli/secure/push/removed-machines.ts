@@ -3,6 +3,7 @@ import { messageOf, RollcallError } from "../../../errors/index.ts";
 import { deadlineSignal } from "../../../platform/index.ts";
 import { Failure, prefixErrors, type CommandContext } from "../../base/command.ts";
 import type { ClusterDirectory, RemovedName } from "../directory/index.ts";
+import type { MachineState } from "../machine/requests.ts";
 import { Executables } from "./executables.ts";
 import { formatParagraphs } from "./format-plan.ts";
 import { isLocked, type Push } from "./read-machines.ts";
@@ -25,12 +26,11 @@ export async function readRemains(push: Push, former: Former): Promise<Remains> 
   try {
     const session = await connect(push, former);
     const state = await session?.call("read", { configDir: push.directory.configDir });
-    if (state !== undefined && mayBeSharingClient(push, former, state.keyId)) {
-      const reason =
-        "It has the key that the clients shared, so push can't tell which client it is.";
-      return { kind: "unreachable", reason };
+    if (state === undefined) return { kind: "gone" };
+    if (!former.keys.includes(state.keyId)) {
+      const reason = describeDoubt(push, former, state);
+      return reason === undefined ? { kind: "gone" } : { kind: "unreachable", reason };
     }
-    if (state === undefined || !former.keys.includes(state.keyId)) return { kind: "gone" };
     return { kind: state.isRunning ? "running" : "stopped" };
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
@@ -40,11 +40,17 @@ export async function readRemains(push: Push, former: Former): Promise<Remains> 
   }
 }
 
-/** A client that was removed before its first push has none of its name's own keys. */
-const mayBeSharingClient = ({ directory }: Push, { ssh, keys }: Former, keyId: string): boolean =>
-  !keys.includes(keyId) &&
-  [...directory.record.sharedKeys, ...directory.record.revokedKeys].includes(keyId) &&
-  !directory.machines.some((machine) => machine.ssh === ssh);
+/** Returns why a machine that has none of the name's keys may still be the removed one. */
+function describeDoubt({ directory }: Push, { ssh }: Former, { keyId, isRunning }: MachineState) {
+  const { machines, record } = directory;
+  if (machines.some((machine) => machine.ssh === ssh)) return undefined;
+  if (keyId === "" && isRunning) {
+    return "Its agent is running, but its certificate is missing or damaged, so push can't tell which agent it is.";
+  }
+  // A client that was removed before its first push has no key of its own.
+  if (![...record.sharedKeys, ...record.revokedKeys].includes(keyId)) return undefined;
+  return "It has the key that the clients shared, so push can't tell which client it is.";
+}
 
 /** Returns undefined if Rollcall isn't installed there. */
 async function connect(push: Push, { ssh }: Former): Promise<SshSession | undefined> {

@@ -57,6 +57,16 @@ test("doesn't forget a removed machine that runs without its certificate", SLOW,
   await fleet.pushAll("-force", "app-1");
 });
 
+test("says that the status of a datacenter is unknown", SLOW, async () => {
+  await using fleet = await SimFleet.bare([SERVERS[0]]);
+  fleet.add("10.1.0.1");
+  await fleet.secure("add-datacenter", "dc2", "10.1.0.1");
+  await fleet.pushAll();
+  fleet.destroy("10.1.0.1");
+  const { stdout } = await fleet.push(["-yes", "-timeout=20s"]);
+  expect(stdout).toContain("Status of dc2:\nUnknown, because no server answers.\n");
+});
+
 test("a removed client returns under its name, on its machine", SLOW, async () => {
   await using fleet = await SimFleet.running([SERVERS[0]]);
   await fleet.secure("remove", "app-1");

@@ -175,7 +175,10 @@ async function finish(
   const { platform, stdout } = context;
   for (const { group } of datacenters) {
     const api = await group.findApi().catch(() => undefined);
-    if (api === undefined) continue;
+    if (api === undefined) {
+      stdout(`\nStatus of ${group.datacenter}:\nUnknown, because no server answers.\n`);
+      continue;
+    }
     const reader = new FactReader({
       get: (request) => api.send({ method: "GET", ...request }),
       clock: platform.clock,

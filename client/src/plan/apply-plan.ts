@@ -64,14 +64,14 @@ export async function applyPlan(transport: Transport, plan: Plan | UndoPlan): Pr
   }
 
   const created = done.filter(({ current }) => current === undefined);
-  if (later && created[0] && error === undefined) {
+  if (later && created[0]) {
     try {
       for (const step of await later.findDeleted(created)) {
         const deleted = `another client deleted ${step.kind} ${step.name} during the undo`;
         leftOut.push(unconfirmed(step, `${deleted}, and the undo brought it back`));
       }
     } catch (thrown) {
-      error = thrown as Error;
+      error ??= thrown as Error;
       const { kind, name } = created[0];
       const others = created.length > 1 ? ` or ${countOf(created.length - 1, "other record")}` : "";
       const text = `the history could not be read to see whether another client deleted ${kind} ${name}${others} during the undo`;

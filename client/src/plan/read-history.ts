@@ -55,6 +55,7 @@ export function laterChangesReader(
   return async () => {
     const [changed, deleted, aclRows] = [new Set<Write>(), new Set<Write>(), [] as StateChange[]];
     let gap: string | undefined;
+    let last = after;
     const query = { ...call, ...ALL_ROWS, after, prefix, kind: kinds.join() };
     for await (const page of kinds.length > 0 ? readHistoryPages(transport, query) : []) {
       gap ??= describeGap(page, kinds, { from: query.after + 1, to: Infinity });
@@ -66,9 +67,11 @@ export function laterChangesReader(
           if (row.Action === "deleted") deleted.add(step);
         }
         if (row.Kind === "acl") aclRows.push(row);
-        after = Math.max(after, row.Index);
+        last = Math.max(last, row.Index);
       }
     }
+    // After a failure, the next call reads the same rows again.
+    after = last;
     return { changed, deleted, gap, aclRows };
   };
 }

@@ -314,6 +314,34 @@ ${CHECK_HISTORY}`,
   expect(await lab.read()).toEqual({ "old/a": "1", "old/b": "1" });
 });
 
+test.each(["write", "page of the history"])(
+  "an undo whose second %s fails still names a key that another client has deleted",
+  async (failing) => {
+    await using lab = await startPlanLab();
+    for (let at = 100; at < 300; at += 1) await lab.put(`old/${at}`, 1);
+    await lab.call("DELETE", "kv/old/?recurse");
+    let [hasWritten, hasFailed] = [false, false];
+    const host: Partial<CliHost> = {
+      connectPlanner: async (send, clock) =>
+        connectPlanner(async (url, init) => {
+          const isWrite = typeof init.body === "string" && init.body.includes('"cas"');
+          if (hasWritten && !hasFailed && (isWrite || url.includes("before="))) {
+            hasFailed = true;
+            return new Response("disk error", { status: 500 });
+          }
+          const methods = isWrite ? ["PUT", "DELETE"] : [];
+          for (const method of methods) await lab.send(method, "kv/old/100", 2);
+          const hasSmallPages = hasWritten && !hasFailed && failing !== "write";
+          hasWritten ||= isWrite;
+          return send(hasSmallPages ? url.replace("limit=1000", "limit=1") : url, init);
+        }, clock),
+    };
+
+    const result = await lab.run(`undo -yes ${await lab.lastIndex()}`, host);
+    expect(result).toEqual(failure(/disk error.*\n.*deleted key old\/100 during the undo,/));
+  },
+);
+
 test("kv import refuses more keys than its memory holds, before it writes any", async () => {
   const listOf = (length: number) =>
     JSON.stringify(Array.from({ length }, (_, at) => ({ key: `{a}/${at}` })));

@@ -7,8 +7,10 @@ import {
   type CallOptions,
   type CheckServiceNode,
   type Client,
+  type ErrorReason,
   type Troubleshooting,
 } from "@rollcall/client";
+import { isForbidden } from "../api/errors.ts";
 import { ANY, decidingIntention } from "./intentions.ts";
 import {
   edgesOf,
@@ -104,14 +106,21 @@ export async function readAnswers(
   return answers;
 }
 
-/**
- * Returns the result of a read, or undefined for an error of the API: a missing permission, or a
- * feature that these servers lack or have disabled.
- */
-const ifAvailable = <T>(reading: Promise<T>): Promise<T | undefined> =>
+/** The reasons for a feature that these servers lack or have disabled. Some errors name none. */
+const LACKING: readonly (ErrorReason | undefined)[] = [
+  undefined,
+  "method-unknown",
+  "config-kind-unknown",
+  "mesh-disabled",
+  "peering-disabled",
+];
+
+/** Returns the result of a read, or undefined without the permission or the feature. */
+const ifAvailable = <T>(reading: Promise<T>, onForbidden?: () => void): Promise<T | undefined> =>
   reading.catch((error: unknown) => {
-    if (error instanceof ApiError) return undefined;
-    throw error;
+    if (isForbidden(error)) onForbidden?.();
+    else if (!(error instanceof ApiError) || !LACKING.includes(error.reason)) throw error;
+    return undefined;
   });
 
 class TopologyReader {
@@ -188,7 +197,7 @@ class TopologyReader {
     const bound = (await this.#boundGateways()).filter(({ Services }) =>
       Object.hasOwn(Services ?? {}, service),
     );
-    const exported = await ifAvailable(api.call("GET /v1/exported-services", options));
+    const exported = await this.#neighbors(api.call("GET /v1/exported-services", options));
     const peers =
       exported?.value?.find(({ Service }) => Service === service)?.Consumers.Peers ?? [];
     return [
@@ -255,9 +264,14 @@ class TopologyReader {
     return (value ?? []).filter((one) => one.ConnectedWithProxy).map(({ Name }) => Name);
   }
 
+  /** Waits for an optional read of neighbors, without which the topology is partial. */
+  #neighbors<T>(reading: Promise<T>): Promise<T | undefined> {
+    return ifAvailable(reading, () => void (this.isPartial = true));
+  }
+
   async #boundGateways(): Promise<readonly BoundGateway[]> {
     const request = { ...this.#options, path: "bound-api-gateway" };
-    const answer = await ifAvailable(this.#api.call("GET /v1/config/:kindAndName", request));
+    const answer = await this.#neighbors(this.#api.call("GET /v1/config/:kindAndName", request));
     return (answer?.value ?? []) as readonly BoundGateway[];
   }
 }

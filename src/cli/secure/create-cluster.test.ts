@@ -132,16 +132,22 @@ describe("secure create-tokens", () => {
     expect(await site.run(`${CREATE} -new-cluster`)).toMatchObject(SUCCESS);
   });
 
-  test("creates no second cluster after a checkout of the first day's record", async () => {
-    await using site = await initSecureWorld(1);
-    await bootAll(site, 1);
-    expect(await site.run(CREATE)).toMatchObject(SUCCESS);
-    await unmark(site);
+  test.each(["a checkout", "a copy with hard links"])(
+    "creates no second cluster from %s of the first day",
+    async (kind) => {
+      await using site = await initSecureWorld(1);
+      const { disk } = site.platform;
+      await site.clock.until(disk.link("secure/.new-dc1", "linked"));
+      await bootAll(site, 1);
+      expect(await site.run(CREATE)).toMatchObject(SUCCESS);
+      await unmark(site);
+      if (kind !== "a checkout") await site.clock.until(disk.rename("linked", "secure/.new-dc1"));
 
-    const [wiped] = await bootAll(site, 1);
-    expect(await site.run(CREATE)).toMatchObject(failure("pass -new-cluster"));
-    expect(await hasLog(wiped)).toBe(false);
-  });
+      const [wiped] = await bootAll(site, 1);
+      expect(await site.run(CREATE)).toMatchObject(failure("pass -new-cluster"));
+      expect(await hasLog(wiped)).toBe(false);
+    },
+  );
 
   test("new certificates don't make an old datacenter's files count as new", async () => {
     await using site = await initSecureWorld(1);

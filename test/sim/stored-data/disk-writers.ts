@@ -86,8 +86,9 @@ export const DISK_WRITERS: readonly DiskWriter[] = [
   stored("platform/saved-file", 2, APPS, "run-*.json", "upstreams/db-*.json", "upstreams/*.query-*.json"),
 
   // The files of `secure` and `tls`.
-  // These files are empty, and only their names and identities are read.
+  // These files are empty, and only their names, sizes and identities are read.
   neverRead("cli/secure/directory/change-directory", 3, ".awaits-tokens", ".new-*"),
+  neverRead("cli/secure/directory/new-datacenter", 1, ".new-*"),
   stored("cli/secure/directory/change-directory", 3, "4.0.0/secure-record", "cluster.json", "cluster.hcl",
     "intermediate-ca-key.pem", "server/*.hcl", "nodes/*/tls/*.pem", "users/*/*"),
   stored("cli/secure/directory/change-directory", 3, SECURE, "authority/*.pem", "operator/*.pem",

@@ -39,6 +39,8 @@ export const recordCreated = (
     await writeRecord(platform.disk, root, ({ created }) => ({
       created: [...new Set([...created, datacenter])],
     }));
+    // A copy that was made with hard links shares the file, and gets this content too.
+    await platform.disk.append(markerOf(root, datacenter), Buffer.from("created\n"));
     await platform.disk.remove(markerOf(root, datacenter));
   });
 
@@ -49,7 +51,8 @@ export async function validateNew(
   datacenter: string,
 ): Promise<string | undefined> {
   const identity = await disk.identityOf(markerOf(root, datacenter));
-  const isOriginal = identity !== undefined && identity === record.markers[datacenter];
+  const isEmpty = (await disk.read(markerOf(root, datacenter)))?.length === 0;
+  const isOriginal = isEmpty && identity === record.markers[datacenter];
   const ageMs = Math.abs(clock.wallMs() - (record.addedAtMs[datacenter] ?? Infinity));
   if (isOriginal && ageMs < NEW_FILES_MS) return undefined;
 

@@ -14,6 +14,7 @@ import { syncTokens, type TokenOptions } from "./agent-tokens.ts";
 import { httpsUrlOf } from "./cluster-files.ts";
 import { FirstServer, type NewBackup } from "./create-request.ts";
 import {
+  isReadReplica,
   readOptionalFile,
   recordCreated,
   serversOf,
@@ -91,7 +92,7 @@ async function createCluster(
   const { platform } = context;
   const { root, record, isUpgraded } = directory;
   const servers = serversOf(directory, datacenter);
-  const first = servers.find(({ setting }) => !isReadReplica(setting));
+  const first = servers.find((server) => !isReadReplica(server));
   if (first === undefined) return;
   const names = servers.map(({ node }) => node);
   using server = await connect(context, directory, first, names);
@@ -115,9 +116,6 @@ async function createCluster(
   await recordCreated(platform, root, datacenter);
   await server.waitForVoters(backup && (backup.isNamed ? [backup.name] : [backup.name, earlier]));
 }
-
-const isReadReplica = (setting: Machine["setting"]): boolean =>
-  setting("read_replica") === "true" || setting("non_voting_server") === "true";
 
 /**
  * Connects with the directory's certificates. An HTTPS address in the flags or the environment is

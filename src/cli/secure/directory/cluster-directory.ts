@@ -187,6 +187,9 @@ export async function readConfigDir(disk: Disk, root: string): Promise<string> {
 export const serversOf = ({ machines }: ClusterDirectory, datacenter: string): readonly Machine[] =>
   machines.filter((machine) => machine.role === "server" && machine.datacenter === datacenter);
 
+export const isReadReplica = ({ setting }: Machine): boolean =>
+  setting("read_replica") === "true" || setting("non_voting_server") === "true";
+
 /** Returns the start of the names of a datacenter's directories, such as "" or `dc2-`. */
 export const prefixOf = ({ primary }: ClusterDirectory, datacenter: string): string =>
   datacenter === primary ? "" : `${datacenter}-`;

@@ -165,6 +165,18 @@ test("a single server that an upgrade has left stopped can get another release",
   expect(await fleet.pushAll("-release=release", "-force")).toContain("without a backup");
 });
 
+test("restarts one of two voters with a warning while a read replica is down", SLOW, async () => {
+  await using fleet = await SimFleet.running(SERVERS.slice(0, 2));
+  await fleet.operator.secure("add-server", SERVERS[2]);
+  await fleet.operator.write("secure/server-3/replica.hcl", "read_replica = true");
+  fleet.add(SERVERS[2]);
+  await fleet.pushAll();
+  fleet.destroy(SERVERS[2]);
+
+  await fleet.operator.write("secure/server-1/own.hcl", RESTARTS);
+  expect(await fleet.pushAll("server-1")).toContain("unavailable during each restart");
+});
+
 test("a wiped server returns under its name", SLOW, async () => {
   await using fleet = await SimFleet.running();
   fleet.destroy(SERVERS[0]);

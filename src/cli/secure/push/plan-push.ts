@@ -240,8 +240,8 @@ function describeCluster(plan: DatacenterPlan): readonly string[] {
   if (!servers.some((target) => target.plan.action === "restart")) return [];
   return [
     ...(isUpgrade(plan) ? ["Save a backup first"] : []),
-    group.servers.length > 2
-      ? "Restart one server at a time, with the leader last"
-      : "Warning: with fewer than three servers, the cluster is unavailable during each restart",
+    group.isSmall
+      ? "Warning: with fewer than three servers, the cluster is unavailable during each restart"
+      : "Restart one server at a time, with the leader last",
   ];
 }

@@ -52,9 +52,9 @@ test.each<[string, Stop["kind"], string | undefined]>([
   ["ok leader", "stop", "only 1 of 2 voters"],
 ])("among the servers %j, a %s of the first one meets %j", (states, kind, problem) => {
   const view = viewWith(states);
-  expect(
-    validateStop(view, { node: "s1", kind, running: view.answering }, states.split(" ").length),
-  ).toEqual(problem && expect.stringContaining(problem));
+  expect(validateStop(view, { node: "s1", kind, running: view.answering }, true)).toEqual(
+    problem && expect.stringContaining(problem),
+  );
 });
 
 test.each([

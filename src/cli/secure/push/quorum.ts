@@ -74,13 +74,9 @@ export interface Stop {
 /**
  * Returns why a server may not stop now.
  *
- * @param serverCount the number of the datacenter's servers in the directory
+ * @param mayPause false if the datacenter should have three voters, and a server is missing
  */
-export function validateStop(
-  view: QuorumView,
-  stop: Stop,
-  serverCount: number,
-): string | undefined {
+export function validateStop(view: QuorumView, stop: Stop, mayPause: boolean): string | undefined {
   const { answering, caughtUp, voters, voterCount, awaitingVote, hasLeader } = view;
   const { node, kind } = stop;
   const running = kind === "restart" ? [...stop.running, ...answering] : stop.running;
@@ -100,8 +96,8 @@ export function validateStop(
   if (remainingCount > voterCount / 2) return undefined;
   // One or two voters never have one to spare. Their restart is a pause, which the plan announces.
   // It announces none for a larger cluster that is down to them, because a server has left.
-  const mayPause = voterCount <= 2 && (serverCount <= 2 || answering.length === serverCount);
-  const isSmall = kind === "restart" ? mayPause : kind === "leave" && voterCount === 2;
+  const isSmall =
+    kind === "restart" ? mayPause && voterCount <= 2 : kind === "leave" && voterCount === 2;
   if (isSmall && working.length === voterCount) return undefined;
   return `only ${remainingCount} of ${voterCount} voters would be working, which is no quorum`;
 }

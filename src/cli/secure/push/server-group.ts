@@ -7,6 +7,7 @@ import { parseApiAddress } from "../../api/api-config.ts";
 import { Failure, type CommandContext } from "../../base/command.ts";
 import { httpsUrlOf } from "../cluster-files.ts";
 import {
+  isReadReplica,
   readOptionalFile,
   serversOf,
   variableOf,
@@ -52,6 +53,11 @@ export class ServerGroup implements Disposable {
     this.datacenter = datacenter;
     this.servers = servers;
     this.#clients = new Map(servers.map((server) => [server.node, connect(server)]));
+  }
+
+  /** Whether the directory has fewer than three servers that vote. */
+  get isSmall(): boolean {
+    return this.servers.filter((server) => !isReadReplica(server)).length <= 2;
   }
 
   /** Takes all settings from the directory, because the environment may name a lost server. */
@@ -112,7 +118,7 @@ export class ServerGroup implements Disposable {
       if (!isLeaderless) leaderSeenAt = clock.now();
       const isDown = isLeaderless && clock.now() - leaderSeenAt >= LEADERLESS_MS;
       if (isDown && stop.kind === "restart") return undefined;
-      return validateStop(view, stop, this.servers.length);
+      return validateStop(view, stop, this.isSmall || answering.length === this.servers.length);
     });
   }
 

@@ -215,7 +215,10 @@ test("a check that has moved to another service and was deregistered does not co
       const check = { Name: "moved", TTL: "1h", ServiceID };
       await platform.clock.until(running.put("/v1/agent/check/register", check));
     }
-    await platform.clock.until(running.put("/v1/agent/check/deregister/moved"));
+    // `web` has kept its check under another ID.
+    for (const id of ["moved", "moved@web"]) {
+      await platform.clock.until(running.put(`/v1/agent/check/deregister/${id}`));
+    }
   }
   expect(await outcomeOf(platform)).toBe("unchanged");
 });

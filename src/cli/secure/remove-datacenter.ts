@@ -7,6 +7,7 @@ import {
   readDirectory,
   readKeys,
   removeHolder,
+  removeMarker,
   removeTree,
   type ClusterDirectory,
 } from "./directory/index.ts";
@@ -50,6 +51,7 @@ export async function removeDatacenter(
       const replication = machine.setting("acl.tokens.replication");
       await removeHolder(disk, directory, machine, keys[at] ?? [], [replication]);
     }
+    await removeMarker(disk, root, datacenter);
     // The datacenter is listed for as long as its clients' directory exists.
     for (const name of ["nodes", "server", AUTO_CONFIG_DIRECTORY, "client"]) {
       await removeTree(disk, `${root}/${datacenter}-${name}`);

@@ -4,7 +4,7 @@
  * only for a day, and only in the directory in which it was added. That directory has an empty
  * marker file until the creation, and its record has that file's identity on the disk.
  */
-import type { Platform } from "../../../platform/index.ts";
+import type { Disk, Platform } from "../../../platform/index.ts";
 import { changeDirectory, writeFile, writeRecord } from "./change-directory.ts";
 import type { ClusterDirectory } from "./cluster-directory.ts";
 
@@ -39,10 +39,15 @@ export const recordCreated = (
     await writeRecord(platform.disk, root, ({ created }) => ({
       created: [...new Set([...created, datacenter])],
     }));
-    // A copy that was made with hard links shares the file, and gets this content too.
-    await platform.disk.append(markerOf(root, datacenter), Buffer.from("created\n"));
-    await platform.disk.remove(markerOf(root, datacenter));
+    await removeMarker(platform.disk, root, datacenter);
   });
+
+/** Ends the time in which a datacenter counts as new. */
+export async function removeMarker(disk: Disk, root: string, datacenter: string): Promise<void> {
+  // A copy that was made with hard links shares the file, and gets this content too.
+  await disk.append(markerOf(root, datacenter), Buffer.from("used\n"));
+  await disk.remove(markerOf(root, datacenter));
+}
 
 /** Returns why the operator must ask for an empty cluster. */
 export async function validateNew(

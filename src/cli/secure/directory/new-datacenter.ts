@@ -7,6 +7,7 @@
 import type { Disk, Platform } from "../../../platform/index.ts";
 import { changeDirectory, writeFile, writeRecord } from "./change-directory.ts";
 import type { ClusterDirectory } from "./cluster-directory.ts";
+import { readOptionalFile } from "./read-files.ts";
 
 type DiskAndClock = Pick<Platform, "disk" | "clock">;
 
@@ -56,8 +57,8 @@ export async function validateNew(
   datacenter: string,
 ): Promise<string | undefined> {
   const identity = await disk.identityOf(markerOf(root, datacenter));
-  const isEmpty = (await disk.read(markerOf(root, datacenter)))?.length === 0;
-  const isOriginal = isEmpty && identity === record.markers[datacenter];
+  const isEmpty = (await readOptionalFile(disk, markerOf(root, datacenter))) === "";
+  const isOriginal = isEmpty && identity !== undefined && identity === record.markers[datacenter];
   const ageMs = Math.abs(clock.wallMs() - (record.addedAtMs[datacenter] ?? Infinity));
   if (isOriginal && ageMs < NEW_FILES_MS) return undefined;
 

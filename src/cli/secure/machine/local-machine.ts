@@ -67,13 +67,15 @@ export class LocalMachine implements MachineRequests {
 
   async read({ configDir }: OnMachine): Promise<MachineState> {
     const { isRunning, pid } = await readUnit(this.#platform);
-    const { pushId, revokedKeys } = await readRecord(this.#platform.disk, configDir);
+    const { disk } = this.#platform;
+    const { pushId, revokedKeys } = await readRecord(disk, configDir);
     return {
       lastPushId: pushId,
       revokedKeys,
       isRunning,
       runningSha256: await this.#hashProcess(pid),
       keyId: await this.#readKeyId(configDir),
+      hasSecrets: pushId !== "" || (await readFiles(disk, configDir, UNRECORDED_FILES)).size > 0,
     };
   }
 

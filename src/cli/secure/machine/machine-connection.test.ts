@@ -5,7 +5,14 @@ import { simPlatform } from "../../../platform/sim/index.ts";
 import { ConnectionEnded, MachineConnection } from "./machine-connection.ts";
 import { MARKER, REMOTE_COMMAND } from "./remote-command.ts";
 
-const STATE = { lastPushId: "", isRunning: true, runningSha256: "", keyId: "", revokedKeys: [] };
+const STATE = {
+  lastPushId: "",
+  isRunning: true,
+  runningSha256: "",
+  keyId: "",
+  hasSecrets: false,
+  revokedKeys: [],
+};
 
 function connectionWith(output: string): MachineConnection {
   const readable = new PassThrough().end(`${output}\n`);

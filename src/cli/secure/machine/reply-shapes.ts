@@ -15,6 +15,7 @@ const REPLIES: Readonly<Record<RequestName, Shape | undefined>> = {
     isRunning: "boolean",
     runningSha256: TEXT,
     keyId: TEXT,
+    hasSecrets: "boolean",
     revokedKeys: [/^[\da-f]{64}$/i],
   },
   plan: {

@@ -49,6 +49,8 @@ export interface MachineState {
   readonly runningSha256: string;
   /** The `publicKeyId` of the installed certificate, or "" without one. */
   readonly keyId: string;
+  /** Whether an installed file that can contain a secret is there. */
+  readonly hasSecrets: boolean;
   /** All keys that an install has revoked on the machine. */
   readonly revokedKeys: readonly string[];
 }

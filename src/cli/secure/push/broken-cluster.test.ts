@@ -46,15 +46,47 @@ test("a removed server that refuses to stop is revoked anyway", SLOW, async () =
   await fleet.pushAll();
 });
 
-test("doesn't forget a removed machine that runs without its certificate", SLOW, async () => {
+test.each([
+  { state: "runs", exitCode: 1 },
+  { state: "is stopped", exitCode: 0 },
+])("remembers a removed machine that $state without its certificate", SLOW, async (expected) => {
   await using fleet = await SimFleet.running([SERVERS[0]]);
+  if (expected.state === "is stopped") {
+    fleet.at(CLIENT).agent.crash();
+    await fleet.world.clock.run(60_000);
+  }
   await fleet.secure("remove", "app-1");
   await fleet.at(CLIENT).write(`${CONFIG}/tls/certificate.pem`, "");
   expect(await fleet.push(["-yes"])).toMatchObject({
-    exitCode: 1,
+    exitCode: expected.exitCode,
     stderr: expect.stringMatching(/app-1 \(removed\):\n.*certificate is missing or damaged/),
   });
   await fleet.pushAll("-force", "app-1");
+});
+
+test(
+  "deletes the secrets of a removed machine on which Rollcall is uninstalled",
+  SLOW,
+  async () => {
+    await using fleet = await SimFleet.running([SERVERS[0]]);
+    const machine = fleet.at(CLIENT);
+    machine.agent.crash();
+    await machine.platform.disk.remove("/usr/local/bin/rollcall");
+    await fleet.secure("remove", "app-1");
+    await fleet.pushAll();
+    expect(await machine.read(`${CONFIG}/tls/key.pem`)).toBe("");
+    expect(await machine.read("/usr/local/bin/rollcall")).toBe("");
+  },
+);
+
+test("forgets a removed machine that was wiped", SLOW, async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  fleet.destroy(CLIENT);
+  fleet.add(CLIENT);
+  await fleet.secure("remove", "app-1");
+  expect(await fleet.push(["-yes"])).toMatchObject({ exitCode: 0, stderr: "" });
+  fleet.destroy(CLIENT);
+  expect(await fleet.push(["-yes"])).toMatchObject({ exitCode: 0, stderr: "" });
 });
 
 test("says that the status of a datacenter is unknown", SLOW, async () => {

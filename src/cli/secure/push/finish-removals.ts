@@ -28,7 +28,9 @@ export async function finishRemovals(
     let reason = remains.kind === "unreachable" ? remains.reason : undefined;
     if (remains.kind === "running" || remains.kind === "stopped") {
       reason = await retire(push, former, true);
-      if (reason === undefined) context.stdout(`Stopped ${name}, and deleted its configuration.\n`);
+      if (reason === undefined) {
+        context.stdout(`Stopped ${name}, and deleted its installed files.\n`);
+      }
     }
     const isMember =
       datacenter === group.datacenter &&
@@ -42,7 +44,7 @@ export async function finishRemovals(
     const isAlive = remains.kind !== "unreachable" || (isMember && members.get(node) === true);
     const advice = givesUp
       ? `No push will try it again. If it still exists, disable its agent and delete ${directory.configDir}.`
-      : `It still has its secrets, so each push tries again. To give it up, run rollcall secure push -force ${name}.`;
+      : `It may still have its secrets, so each push tries again. To give it up, run rollcall secure push -force ${name}.`;
     const list = !givesUp && (isNamed || isAlive) ? problems : warnings;
     list.push({ name: `${name} (removed)`, text: `${reason}\n${advice}` });
   });

@@ -25,8 +25,7 @@ export type Remains = Readonly<
 export async function readRemains(push: Push, former: Former): Promise<Remains> {
   try {
     const session = await connect(push, former);
-    const state = await session?.call("read", { configDir: push.directory.configDir });
-    if (state === undefined) return { kind: "gone" };
+    const state = await session.call("read", { configDir: push.directory.configDir });
     if (!former.keys.includes(state.keyId)) {
       const reason = describeDoubt(push, former, state);
       return reason === undefined ? { kind: "gone" } : { kind: "unreachable", reason };
@@ -41,22 +40,22 @@ export async function readRemains(push: Push, former: Former): Promise<Remains> 
 }
 
 /** Returns why a machine that has none of the name's keys may still be the removed one. */
-function describeDoubt({ directory }: Push, { ssh }: Former, { keyId, isRunning }: MachineState) {
+function describeDoubt({ directory }: Push, { ssh }: Former, state: MachineState) {
+  const { keyId, isRunning, hasSecrets } = state;
   const { machines, record } = directory;
   if (machines.some((machine) => machine.ssh === ssh)) return undefined;
-  if (keyId === "" && isRunning) {
-    return "Its agent is running, but its certificate is missing or damaged, so push can't tell which agent it is.";
+  if (keyId === "" && (isRunning || hasSecrets)) {
+    return "Its certificate is missing or damaged, so push can't tell which agent it is.";
   }
   // A client that was removed before its first push has no key of its own.
   if (![...record.sharedKeys, ...record.revokedKeys].includes(keyId)) return undefined;
   return "It has the key that the clients shared, so push can't tell which client it is.";
 }
 
-/** Returns undefined if Rollcall isn't installed there. */
-async function connect(push: Push, { ssh }: Former): Promise<SshSession | undefined> {
+/** Also works without an installed executable, because uninstalling one leaves the secrets. */
+async function connect(push: Push, { ssh }: Former): Promise<SshSession> {
   const session = await push.sessions.open(ssh);
   const facts = await session.readFacts();
-  if (facts.installed === undefined) return undefined;
   await session.serve((await push.executables.helperFor(facts)).upload);
   return session;
 }
@@ -70,7 +69,7 @@ export async function retire(push: Push, former: Former, deletesFiles: boolean) 
   const { configDir } = push.directory;
   try {
     const session = await connect(push, former);
-    await session?.call("retire", { configDir, keyIds: former.keys, deletesFiles });
+    await session.call("retire", { configDir, keyIds: former.keys, deletesFiles });
     return undefined;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

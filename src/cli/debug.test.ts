@@ -3,6 +3,7 @@ import { gunzipSync } from "node:zlib";
 import { beforeAll, expect, test } from "vitest";
 import { startTestAgent } from "../agent/testkit.ts";
 import { RollcallError } from "../errors/index.ts";
+import type { Platform } from "../platform/index.ts";
 import { simPlatform } from "../platform/sim/index.ts";
 import { runCli } from "./run-cli.ts";
 import { createTestHost, startCommandFixture, runScripted } from "./testkit.ts";
@@ -12,6 +13,18 @@ beforeAll(() => Promise.all([import("./debug.ts"), import("../http/pprof.ts")]))
 
 const validation = async (...args: string[]): Promise<string> =>
   (await runScripted({ args: ["debug", ...args] })).stderr;
+
+/** Returns a list to which each later connection is added. */
+function collectStreams(network: Platform["network"]): readonly Duplex[] {
+  const connect = network.connect.bind(network);
+  const streams: Duplex[] = [];
+  network.connect = async (...args) => {
+    const stream = await connect(...args);
+    streams.push(stream);
+    return stream;
+  };
+  return streams;
+}
 
 test("refuses invalid flags with Consul's messages", async () => {
   const failed = "==> Capture validation failed:";
@@ -88,13 +101,7 @@ test("-since collects the log files that contain lines of this time", async () =
 test("says that the log is incomplete if its connection is lost", async () => {
   const agent = await startTestAgent("");
   const { clock, network } = agent.platform;
-  const connect = network.connect.bind(network);
-  const streams: Duplex[] = [];
-  network.connect = async (...args) => {
-    const stream = await connect(...args);
-    streams.push(stream);
-    return stream;
-  };
+  const streams = collectStreams(network);
   const times = ["-duration=20s", "-interval=10s"];
   const { host, output } = createTestHost(agent.platform);
   const exitCode = runCli(["debug", ...times, "-capture=logs", "-output=/out"], host);
@@ -114,13 +121,7 @@ test("says that the log is incomplete if its connection is lost", async () => {
 test("keeps the recorded data if the agent stops during the recording", async () => {
   await using fixture = await startCommandFixture();
   const { clock, disk, network } = fixture.platform;
-  const connect = network.connect.bind(network);
-  const streams: Duplex[] = [];
-  network.connect = async (...args) => {
-    const stream = await connect(...args);
-    streams.push(stream);
-    return stream;
-  };
+  const streams = collectStreams(network);
   const times = ["-duration=20s", "-interval=10s"];
   const running = fixture.run("debug", ...times, "-capture=metrics", "-output=/out");
   await fixture.waitFor(() => running.stdout().includes("Capture: 'metrics'"));

@@ -67,15 +67,14 @@ export class LocalMachine implements MachineRequests {
 
   async read({ configDir }: OnMachine): Promise<MachineState> {
     const { isRunning, pid } = await readUnit(this.#platform);
-    const { disk } = this.#platform;
-    const { pushId, revokedKeys } = await readRecord(disk, configDir);
+    const { pushId, revokedKeys } = await readRecord(this.#platform.disk, configDir);
     return {
       lastPushId: pushId,
       revokedKeys,
       isRunning,
       runningSha256: await this.#hashProcess(pid),
       keyId: await this.#readKeyId(configDir),
-      hasSecrets: pushId !== "" || (await readFiles(disk, configDir, UNRECORDED_FILES)).size > 0,
+      hasSecrets: pushId !== "" || (await this.#hasUnrecordedFile(configDir)),
     };
   }
 
@@ -311,6 +310,14 @@ export class LocalMachine implements MachineRequests {
     const dataDir = (await this.#readSetting(configDir, "data_dir")) ?? "";
     const [text = ""] = (await readFiles(this.#platform.disk, dataDir, ["data-format"])).values();
     return /"format":\s*(\d+)/.exec(text)?.[1] ?? text;
+  }
+
+  /** Reads none of them, because a damaged file must not keep a removed agent running. */
+  async #hasUnrecordedFile(configDir: string): Promise<boolean> {
+    for (const path of UNRECORDED_FILES) {
+      if ((await this.#platform.disk.identityOf(`${configDir}/${path}`)) !== undefined) return true;
+    }
+    return false;
   }
 
   async #readKeyId(configDir: string): Promise<string> {

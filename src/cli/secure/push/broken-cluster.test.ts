@@ -1,5 +1,8 @@
 /** Pushes to clusters and machines that are broken already, or that break during the push. */
 import { expect, test } from "vitest";
+import { TOOL_LIMITS } from "../../../limits/index.ts";
+import { runCli } from "../../run-cli.ts";
+import { createTestHost } from "../../testkit.ts";
 import { CLIENT, OPERATOR, SERVERS, SimFleet } from "./testkit.ts";
 
 const SLOW = { tags: "extended" };
@@ -87,6 +90,27 @@ test("forgets a removed machine that was wiped", SLOW, async () => {
   expect(await fleet.push(["-yes"])).toMatchObject({ exitCode: 0, stderr: "" });
   fleet.destroy(CLIENT);
   expect(await fleet.push(["-yes"])).toMatchObject({ exitCode: 0, stderr: "" });
+});
+
+test("removes a wiped server without an executable to upload", SLOW, async () => {
+  await using fleet = await SimFleet.running();
+  fleet.destroy(SERVERS[2]);
+  fleet.add(SERVERS[2]);
+  const { host, output } = createTestHost(fleet.operator.platform, {
+    launcher: ["node", "main.js"],
+  });
+  expect(await fleet.world.clock.until(runCli(["secure", "remove", "server-3"], host))).toBe(0);
+  expect(output.stderr).not.toContain("Warning");
+});
+
+test("stops a removed machine that has a file too large to read", SLOW, async () => {
+  await using fleet = await SimFleet.running([SERVERS[0]]);
+  const machine = fleet.at(CLIENT);
+  await machine.platform.disk.remove(`${CONFIG}/.install/record`);
+  await machine.write(`${CONFIG}/node.hcl`, Buffer.alloc(TOOL_LIMITS.file_size.value + 1));
+  await fleet.secure("remove", "app-1");
+  await fleet.pushAll();
+  expect([machine.agent.isUp, await machine.read(`${CONFIG}/tls/key.pem`)]).toEqual([false, ""]);
 });
 
 test("says that the status of a datacenter is unknown", SLOW, async () => {

@@ -63,11 +63,19 @@ async function connect(push: Push, { ssh }: Former): Promise<SshSession> {
 /**
  * Stops the agent and disables its unit, if the machine still has one of the name's keys.
  *
+ * @param options.skipsBare whether to leave a machine without an installed executable alone
  * @returns why that has failed. A removed machine must not be able to hold up its own revocation.
  */
-export async function retire(push: Push, former: Former, deletesFiles: boolean) {
+export async function retire(
+  push: Push,
+  former: Former,
+  deletesFiles: boolean,
+  { skipsBare = false } = {},
+) {
   const { configDir } = push.directory;
   try {
+    const facts = await (await push.sessions.open(former.ssh)).readFacts();
+    if (skipsBare && facts.installed === undefined) return undefined;
     const session = await connect(push, former);
     await session.call("retire", { configDir, keyIds: former.keys, deletesFiles });
     return undefined;
@@ -134,8 +142,9 @@ export async function retireServer(
   }
   if (kind === "leave") await leave(context, group, node);
 
-  const reason =
-    ssh === "" ? undefined : (unreachable.get(ssh) ?? (await retire(push, server, false)));
+  if (ssh === "") return;
+  // No agent can start on a bare machine, and this command has no `-release` for an upload.
+  const reason = unreachable.get(ssh) ?? (await retire(push, server, false, { skipsBare: true }));
   if (reason === undefined) return;
   const text = `${reason}\nIf the machine still exists, disable its agent.`;
   context.stderr(`Warning for ${formatParagraphs([{ name: node, text }])}`);

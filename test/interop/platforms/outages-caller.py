@@ -3,18 +3,24 @@ The caller of outages.test.ts. Ten times a second, it requests both services by 
 
 Each round prints a line with two results for `orders` and two for `plain`: whether the request
 worked, and whether it worked at the first address. Like curl and most HTTP clients, a request goes
-on to the next address if a connection is refused.
+on to the next address if a connection is refused. The cause of each failure goes to standard error.
 """
 import http.client
 import socket
+import sys
 import time
+
+
+def fail(service, cause):
+    print(service, cause, file=sys.stderr)
+    return "fails fails"
 
 
 def request(service, port):
     try:
         found = socket.getaddrinfo(f"{service}.service.consul.", port, socket.AF_INET, socket.SOCK_STREAM)
-    except OSError:
-        return "fails fails"
+    except OSError as error:
+        return fail(service, f"the lookup has failed: {error}")
 
     for position, (*_, address) in enumerate(found):
         connection = http.client.HTTPConnection(*address, timeout=2)
@@ -26,12 +32,12 @@ def request(service, port):
             connection.request("GET", "/")
             if connection.getresponse().read().endswith(b"% off\n"):
                 return "works works" if position == 0 else "works fails"
-        except (OSError, http.client.HTTPException):
-            pass
+            return fail(service, f"{address[0]} has sent an incomplete response")
+        except (OSError, http.client.HTTPException) as error:
+            return fail(service, f"{address[0]} has accepted the connection, but {error!r}")
         finally:
             connection.close()
-        break
-    return "fails fails"
+    return fail(service, f"none of {len(found)} addresses accepts a connection")
 
 
 while True:

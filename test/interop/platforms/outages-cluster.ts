@@ -110,7 +110,7 @@ export class OutagesCluster implements AsyncDisposable {
     await this.waitForSettings("10");
     await this.on(
       [CALLER],
-      "systemd-run -p StandardOutput=append:/root/rounds python3 /root/caller.py",
+      "systemd-run -u caller -p StandardOutput=append:/root/rounds -p StandardError=journal python3 /root/caller.py",
     );
   }
 
@@ -203,10 +203,11 @@ export class OutagesCluster implements AsyncDisposable {
     return { orders: outcomeOf("orders", 0), plain: outcomeOf("plain", 2) };
   }
 
-  /** Returns the latest log lines of the wrappers. */
+  /** Returns the latest log lines of the wrappers, and the caller's latest failures. */
   async readLogs(): Promise<string> {
-    const script = "journalctl -u orders --lines=25 --output=short-precise";
-    return (await Promise.all(HOSTS.map((host) => this.machines.output(host, script)))).join("\n");
+    const script = "journalctl -u orders -u caller --lines=25 --output=short-precise";
+    const logs = [...HOSTS, CALLER].map((host) => this.machines.output(host, script));
+    return (await Promise.all(logs)).join("\n");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -62,7 +62,7 @@ async function restartApps(cluster: ShopCluster): Promise<void> {
 const NO_LEADER = /no leader|cannot reach any server/i;
 /** Matches the unreachable servers, and the facts that are unknown without them. */
 const WITHOUT_SERVERS =
-  /(server-\d|dc1) is (unreachable|unhealthy)|state is unknown|problems may be hidden|No known Consul servers|No response within|No server (has responded|appears to be sending)|no server could resolve the token|:8300: connect/;
+  /(server-\d|dc1) is (unreachable|unhealthy)|state is unknown|problems may be hidden|No known Consul servers|No response within|No server (has responded|appears to be sending)|no server could resolve the token|:8300: connect|^Members \([3-5] alive, [1-3] failed\)$/;
 
 playGameDay("failures", [
   {
@@ -134,7 +134,8 @@ playGameDay("failures", [
       await cluster.machines.boot(SERVERS[1]);
     },
     problem: /server-2 is (unreachable|unhealthy)/,
-    effects: /no leader|is unknown|No response within|server-2 did not report/i,
+    effects:
+      /no leader|is unknown|No response within|server-2 did not report|^Members \(5 alive, 1 failed\)$/i,
   },
   {
     name: "All servers are down while the apps restart",

@@ -76,7 +76,9 @@ test("replaces a dead and a living server without restarting another agent", SLO
   await fleet.secure("remove", "-offline", "server-2");
   fleet.add("10.0.0.5");
   await fleet.secure("add-server", "10.0.0.5");
-  expect(await fleet.pushAll()).toContain("Stopped server-2, and deleted its installed files.");
+  expect(await fleet.pushAll()).toContain(
+    "Stopped server-2, and deleted its pushed configuration.",
+  );
   expect(fleet.starts).toEqual([SERVERS[0], "10.0.0.5"]);
   const remaining = ["server-3", "server-4", "server-5"];
   expect(await listNodes(fleet, "operator/raft/configuration")).toEqual(remaining);

@@ -29,7 +29,7 @@ export async function finishRemovals(
     if (remains.kind === "running" || remains.kind === "stopped") {
       reason = await retire(push, former, true);
       if (reason === undefined) {
-        context.stdout(`Stopped ${name}, and deleted its installed files.\n`);
+        context.stdout(`Stopped ${name}, and deleted its pushed configuration.\n`);
       }
     }
     const isMember =

@@ -9,7 +9,10 @@ import type { Instant, Random } from "../platform/index.ts";
 import { MEMBERS_MAX, type MemberMessage } from "./wire/index.ts";
 import { isPresent, type Entry, type GossipMember } from "./member.ts";
 
-/** The longest time for which Rollcall 3 keeps a member that has left. */
+/**
+ * How long a leave is remembered, so that the member can refute it when it rejoins. Until then,
+ * agents of Rollcall 3 would ignore the member: they keep a leave for up to this time.
+ */
 const DEPARTED_KEPT_MS = 24 * 3_600_000;
 
 /** Members and encoded messages that the nodes of a large simulation share to save memory. */

@@ -1,5 +1,13 @@
-/** The authorities in the Windows certificate store or the macOS keychain. */
-import { readExclusions, type Exclusions } from "./distrusted-roots.ts";
+/** The Windows certificate store and the macOS keychain: their authorities and their verifiers. */
+import type { ExecException } from "node:child_process";
+import { promises as fs } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { certificatePem } from "./pem.ts";
+import { systemTool } from "./windows-processes.ts";
+
+/** Long enough for Windows to give up downloading a root, which takes 15 seconds. */
+const TOOL_TIMEOUT_MS = 60_000;
 
 /** The part of `node:tls` that lists authorities. */
 interface AuthorityLists {
@@ -8,37 +16,115 @@ interface AuthorityLists {
   getCACertificates?(type: "system"): readonly string[];
 }
 
+export interface ServerChain {
+  /** The server's certificate and its issuers, in DER. */
+  readonly certificates: readonly Buffer[];
+  /** The name that the certificate must have, or "" for any. */
+  readonly host: string;
+}
+
 export const hasCertificateStore = (): boolean =>
   process.platform === "win32" || process.platform === "darwin";
 
-/** Like Node's list of the system's authorities, a complete result lasts as long as the process. */
-let shared: Promise<Exclusions> | undefined;
-const sharedExclusions = (): Promise<Exclusions> =>
-  (shared ??= readExclusions().catch((error: unknown) => {
-    shared = undefined;
-    throw error;
-  }));
+/**
+ * Returns the authorities that the system may trust, as PEM. Node's built-in list is included,
+ * because Windows downloads public roots only on demand, and Node does not read Apple's own roots.
+ */
+export function storedAuthorities(): readonly string[] {
+  const tls: AuthorityLists = process.getBuiltinModule("node:tls");
+  return [...(tls.getCACertificates?.("system") ?? []), ...tls.rootCertificates];
+}
 
 /**
- * Returns the authorities that the system trusts, as PEM. Node's built-in list is included, because
- * Windows downloads public roots only on demand, and Node does not read Apple's own roots.
+ * Asks the system's verifier, which alone knows what the user, a policy or the vendor has blocked.
+ * Go calls the same functions of the system, and Node can reach them only through a tool.
  *
- * @throws {RollcallError} `net/dial`
+ * @returns for each chain, why the system refuses it, or "" if it trusts it
+ * @throws if the tool fails
  */
-export async function storedAuthorities(exclusions = sharedExclusions()): Promise<string[]> {
-  const { distrusted, nonRoots } = await exclusions;
-  const { createHash, X509Certificate } = process.getBuiltinModule("node:crypto");
-  const tls: AuthorityLists = process.getBuiltinModule("node:tls");
-  const added = tls.getCACertificates?.("system") ?? [];
-  const builtIn = new Set(tls.rootCertificates);
+export async function askSystem(chains: readonly ServerChain[]): Promise<string[]> {
+  if (process.platform === "win32") return await askWindows(chains);
+  const refusals = [];
+  for (const chain of chains) refusals.push(await askMacos(chain));
+  return refusals;
+}
 
-  return [...added, ...builtIn].filter((pem) => {
-    const base64 = pem.replaceAll(/-----.*-----/g, "");
-    const thumbprint = createHash("sha1").update(base64, "base64").digest("hex").toUpperCase();
-    if (distrusted.has(thumbprint)) return false;
-    if (!nonRoots.has(thumbprint) || builtIn.has(pem)) return true;
-    // OpenSSL ends a chain only at a self-issued certificate, so the others can stay.
-    const { subject, issuer } = new X509Certificate(pem);
-    return subject !== issuer;
+interface ToolResult {
+  readonly exitCode: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** @throws if the tool cannot start, or is killed */
+function runTool(tool: string, args: readonly string[], input = ""): Promise<ToolResult> {
+  const { execFile } = process.getBuiltinModule("node:child_process");
+  const options = { timeout: TOOL_TIMEOUT_MS, windowsHide: true };
+  return new Promise((resolve, reject) => {
+    const child = execFile(tool, args, options, (error: ExecException | null, stdout, stderr) => {
+      const exitCode = error === null ? 0 : error.code;
+      if (typeof exitCode === "number" && !error?.killed) resolve({ exitCode, stdout, stderr });
+      else
+        reject(new Error(`${tool}: ${error?.killed ? "timed out" : (error?.signal ?? exitCode)}`));
+    });
+    // A tool that exits before it has read its input is reported above.
+    child.stdin?.on("error", () => {}).end(input);
   });
 }
+
+/**
+ * Reads one chain from each line, and prints a verdict for each. Certificates are lists of decimal
+ * bytes, because virus scanners stop commands that decode Base64. Like Go, it ignores revocation
+ * lists. The script has no double quotes and no line breaks, which a command line would change.
+ */
+const WINDOWS_SCRIPT = `
+  $ErrorActionPreference = 'Stop';
+  $type = [Security.Cryptography.X509Certificates.X509Certificate2];
+  foreach ($line in $input) {
+    $chain = [Security.Cryptography.X509Certificates.X509Chain]::new();
+    $chain.ChainPolicy.RevocationMode = 'NoCheck';
+    $null = $chain.ChainPolicy.ApplicationPolicy.Add([Security.Cryptography.Oid]::new('1.3.6.1.5.5.7.3.1'));
+    try {
+      $all = @(foreach ($bytes in $line.Split(' ')) { $type::new([byte[]]$bytes.Split(',')) });
+      foreach ($one in $all) { $null = $chain.ChainPolicy.ExtraStore.Add($one) };
+      if ($chain.Build($all[0]) -and $chain.ChainStatus.Length -eq 0) { 'trusted' }
+      else { 'refused ' + ($chain.ChainStatus.Status -join ', ') }
+    } catch { 'refused ' + $_.Exception.GetBaseException().GetType().Name }
+  }`.replaceAll(/\n\s*/g, " ");
+
+/** Verifies all chains in one process, because PowerShell takes half a second to start. */
+async function askWindows(chains: readonly ServerChain[]): Promise<string[]> {
+  const tool = systemTool("WindowsPowerShell\\v1.0\\powershell.exe");
+  const lines = chains.map(({ certificates }) => certificates.map((der) => der.join()).join(" "));
+  const args = ["-NoProfile", "-NonInteractive", "-Command", WINDOWS_SCRIPT];
+  const { exitCode, stdout, stderr } = await runTool(tool, args, `${lines.join("\n")}\n`);
+
+  const verdicts = [...stdout.matchAll(/\b(?:trusted|refused (.*))$/gm)];
+  if (exitCode !== 0 || verdicts.length !== chains.length) {
+    throw new Error(`${tool}: ${firstLine(stderr) || "no answer"}`);
+  }
+  return verdicts.map(([verdict, reason]) => (verdict === "trusted" ? "" : reason || "refused"));
+}
+
+/** The tool reads only files, with one certificate each. */
+async function askMacos({ certificates, host }: ServerChain): Promise<string> {
+  const tool = "/usr/bin/security";
+  const directory = await fs.mkdtemp(join(tmpdir(), "rollcall-trust-"));
+  try {
+    // Unlike `-n`, `-s` also takes a name that starts with a hyphen.
+    const args = ["verify-cert", "-p", "ssl", ...(host === "" ? [] : ["-s", host])];
+    for (const [at, der] of certificates.entries()) {
+      const file = join(directory, `${at}.pem`);
+      await fs.writeFile(file, `${certificatePem(der)}\n`);
+      args.push("-c", file);
+    }
+    const { exitCode, stderr } = await runTool(tool, args);
+    if (exitCode === 0) return "";
+    const [, refusal] = /^(?:SecTrustEvaluate result|Cert Verify Result): (.+)/m.exec(stderr) ?? [];
+    if (refusal === undefined) throw new Error(`${tool}: ${firstLine(stderr) || "no answer"}`);
+    return refusal;
+  } finally {
+    await fs.rm(directory, { recursive: true, force: true });
+  }
+}
+
+const firstLine = (text: string): string => /\S.*/.exec(text)?.[0] ?? "";

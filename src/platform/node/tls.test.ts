@@ -1,9 +1,12 @@
+import { X509Certificate } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { delimiter } from "node:path";
+import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { pem, simulatedNetwork, testFile } from "../../tls/testkit.ts";
-import type { Network, TlsContext } from "../platform.ts";
+import type { Network, TlsContext, TlsOptions } from "../platform.ts";
+import { useStore } from "./certificate-store.testkit.ts";
 import { nodePlatform } from "./index.ts";
 
 test("clients and servers prefer X25519, whatever the OpenSSL configuration of the machine says", async () => {
@@ -76,69 +79,88 @@ test("an empty list of CAs, as from an empty -ca-path, trusts no public CA", asy
   expect(created.mock.calls.map(([options]) => options?.ca?.length)).toEqual([0, 0]);
 });
 
-/**
- * Simulates a system whose certificate store has one authority, until the test ends.
- *
- * @returns the function that starts the system's tools, which list nothing
- */
-function useStore(os: NodeJS.Platform, file: string) {
-  const load = process.getBuiltinModule.bind(process);
-  const tls = { ...load("node:tls"), getCACertificates: () => [pem(file)] };
-  const execFile = vi.fn((_tool, _args, _options, done) => done(null, { stdout: "" }));
-  const modules: Record<string, object> = { "node:tls": tls, "node:child_process": { execFile } };
-  vi.spyOn(process, "getBuiltinModule").mockImplementation((id) => modules[id] ?? load(id));
-  vi.spyOn(process, "platform", "get").mockReturnValue(os);
-  vi.stubEnv("SSL_CERT_FILE", "").stubEnv("SSL_CERT_DIR", "");
-  onTestFinished(() => void vi.restoreAllMocks().unstubAllEnvs());
-  return execFile;
-}
-
-test("connections that verify nothing don't read the store", async () => {
-  const { network } = nodePlatform();
-  const { signal } = new AbortController();
-  const execFile = useStore("win32", "ca.pem");
-  const context = { cert: pem("server.pem"), key: pem("server.key") };
-  let accepted: Promise<unknown> | undefined;
-  await using listener = await network.listen({ host: "127.0.0.1", port: 0 }, (stream) => {
-    const tls = { context, requiresCertificate: false };
-    accepted = network.secureAccepted(stream, { signal, tls });
+describe("with a certificate store", () => {
+  const TRUSTED = { stdout: "trusted\r\n" };
+  const BLOCKED = { stdout: "refused ExplicitDistrust\r\n" };
+  /** The process keeps each verdict for a while, so every test asks about another chain. */
+  const chainOf = (...names: readonly string[]): TlsContext => ({
+    cert: names.map((name) => pem(`${name}.pem`)).join(""),
+    key: pem(`${names[0]}.key`),
   });
-  const stream = await network.connect(listener.address, { signal, tls: { skipVerify: true } });
-  await accepted;
-  stream.destroy();
-  expect(execFile).not.toHaveBeenCalled();
-});
 
-// This is the first test that reads a store, because a process reads the exclusions only once.
-test("a connection reads the store again after a failure, and then shares the result", async () => {
-  const { network } = nodePlatform();
-  const execFile = useStore("win32", "ca.pem");
-  const timeout = Object.assign(new Error("timed out"), { signal: "SIGTERM" });
-  execFile.mockImplementationOnce((_tool, _args, _options, done) => done(timeout));
-  const context = {};
-  expect(await handshake(network, context, undefined, "server")).toContain("timed out");
-  expect(await handshake(network, context, undefined, "server")).toBe("");
+  /** Returns what a client reads from a server, or its error. */
+  async function read(
+    context: TlsContext,
+    options: TlsOptions = {},
+    signal = new AbortController().signal,
+  ): Promise<string> {
+    const { network } = nodePlatform();
+    await using listener = await network.listen({ host: "127.0.0.1", port: 0 }, (stream) => {
+      const tls = { context, requiresCertificate: false };
+      void network.secureAccepted(stream, { signal, tls }).then(
+        (accepted) => accepted.stream.resume().end("hello"),
+        () => {},
+      );
+    });
+    const tls = { context: {}, serverName: "server.dc1.consul", ...options };
+    return await network.connect(listener.address, { signal, tls }).then(text).catch(String);
+  }
 
-  execFile.mockClear();
-  expect(await handshake(network, {}, undefined, "server")).toBe("");
-  expect(execFile).not.toHaveBeenCalled();
-});
+  test("Windows can block an intermediate of a trusted chain", async () => {
+    const tool = useStore("win32", () => BLOCKED, [pem("intermediate-ca.pem")]);
+    expect(await read(chainOf("no-subject", "intermediate-ca"))).toContain(
+      "failed to verify certificate: x509: the system doesn't trust it (ExplicitDistrust)",
+    );
+    const sent = ["no-subject.pem", "intermediate-ca.pem"].map((name) =>
+      new X509Certificate(pem(name)).raw.join(),
+    );
+    expect(tool.mock.lastCall?.[1]).toBe(`${sent.join(" ")}\n`);
+  });
 
-test.each(["win32", "darwin"] as const)("SSL_CERT_FILE replaces the store on %s", async (os) => {
-  const { network } = nodePlatform();
-  useStore(os, "ca.pem");
-  expect(await handshake(network, {}, undefined, "server")).toBe("");
+  test("macOS can block a root", async () => {
+    const stderr = "SecTrustEvaluate result: kSecTrustResultDeny\n";
+    const tool = useStore("darwin", () => ({ stderr, error: { code: 1 } }), [pem("other-ca.pem")]);
+    expect(await read(chainOf("other"))).toContain("doesn't trust it (kSecTrustResultDeny)");
+    expect(tool.mock.lastCall?.[0]).toContain("server.dc1.consul");
+  });
 
-  vi.stubEnv("SSL_CERT_FILE", testFile("intermediate-ca.pem"));
-  expect(await handshake(network, {})).toBe("");
-  expect(await handshake(network, {}, undefined, "server")).toContain("unknown authority");
-});
+  test("a server is refused while the system cannot be asked, and is then verified once", async () => {
+    const tool = useStore("win32", () => TRUSTED, [pem("ca.pem")]);
+    tool.mockReturnValueOnce({ error: { code: "EACCES" } });
+    expect(await read(chainOf("server"))).toMatch(/set SSL_CERT_FILE: .*powershell.exe: EACCES/);
+    expect([await read(chainOf("server")), await read(chainOf("server"))]).toEqual([
+      "hello",
+      "hello",
+    ]);
+    expect(tool).toHaveBeenCalledTimes(2);
+  });
 
-test("an intermediate authority in the Windows store needs a trusted root", async () => {
-  const { network } = nodePlatform();
-  useStore("win32", "intermediate-ca.pem");
-  expect(await handshake(network, {})).toContain("unknown authority");
-  expect(await handshake(network, { ca: pem("intermediate-ca.pem") })).toBe("");
+  test("the wait for the system ends with the signal", async () => {
+    const controller = new AbortController();
+    let answer = (_result: object): void => {};
+    const tool = (): Promise<object> => {
+      controller.abort(new Error("too late"));
+      return new Promise((resolve) => (answer = resolve));
+    };
+    useStore("win32", tool, [pem("ca.pem")]);
+    const options = { serverName: "client.dc1.consul" };
+    expect(await read(chainOf("client"), options, controller.signal)).toContain("too late");
+    answer(TRUSTED);
+  });
+
+  test.each(["win32", "darwin"] as const)("%s is asked only about its own store", async (os) => {
+    const tool = useStore(os, () => BLOCKED, [pem("ca.pem")]);
+    const [server, options] = [chainOf("no-subject"), { acceptsAnyName: true }];
+    expect(await read(server, options)).toContain("unknown authority");
+    expect(await read(server, { ...options, skipVerify: true })).toBe("hello");
+    const context = { ca: pem("intermediate-ca.pem") };
+    expect(await read(server, { ...options, context })).toBe("hello");
+
+    vi.stubEnv("SSL_CERT_FILE", testFile("intermediate-ca.pem"));
+    expect(await read(server, options)).toBe("hello");
+    expect(await read(chainOf("server"), options)).toContain("unknown authority");
+    expect(tool).not.toHaveBeenCalled();
+  });
 });
 
 test("no public CA replaces the files of SSL_CERT_FILE and SSL_CERT_DIR", async () => {

@@ -11,7 +11,7 @@ import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nameMismatch } from "./certificate-names.ts";
-import { hasCertificateStore, storedAuthorities } from "./certificate-store.ts";
+import { askSystem, hasCertificateStore, storedAuthorities } from "./certificate-store.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
 import {
@@ -22,10 +22,12 @@ import {
   normalizePrivateKey,
 } from "./pem.ts";
 import { RecordLimit } from "./record-limit.ts";
+import { SystemVerdicts } from "./system-verdicts.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
 const NOT_VERIFIED = "tls: failed to verify certificate: ";
 const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
+const UNKNOWN_TRUST = "cannot ask the system whether it is trusted, so set SSL_CERT_FILE";
 const EXPIRED = "x509: certificate has expired or is not yet valid";
 const TLS_TEXTS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: EXPIRED,
@@ -62,7 +64,6 @@ export async function secure(
   try {
     const secureContext = await contextOf(
       options.context ?? SYSTEM_CONTEXT,
-      options.skipVerify !== true,
       securityLevelOf(options),
     );
     signal.throwIfAborted();
@@ -86,11 +87,49 @@ export async function secure(
     await handshake(secured, options, signal);
     options.admit?.(secured, peerCertificateOf(secured));
     limitRecords(secured);
+    if (options.skipVerify !== true && options.context?.ca === undefined && usesStore()) {
+      const checksName = options.acceptsAnyName !== true && options.uri === undefined;
+      await requireSystemTrust(secured, checksName ? name.replace(/\.$/, "") : "", signal);
+    }
     return secured;
   } catch (error) {
     stream.destroy();
     throw error;
   }
+}
+
+const systemVerdicts = new SystemVerdicts(nodeClock, askSystem);
+
+/**
+ * Waits until Windows or macOS has verified the server too. OpenSSL knows only their authorities,
+ * but not what they have blocked.
+ *
+ * @throws {RollcallError} `net/dial`, or the signal's reason
+ */
+async function requireSystemTrust(
+  secured: TLSSocket,
+  host: string,
+  signal: AbortSignal,
+): Promise<void> {
+  // A root is its own issuer.
+  const chain = new Set([secured.getPeerCertificate(true)]);
+  for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
+  const certificates = [...chain].map(({ raw }) => raw);
+
+  const problem = await new Promise<string>((resolve, reject) => {
+    signal.throwIfAborted();
+    const onAbort = (): void => reject(signal.reason);
+    signal.addEventListener("abort", onAbort);
+    void systemVerdicts
+      .refusalOf({ certificates, host })
+      .then(
+        (refusal) => resolve(refusal && `x509: the system doesn't trust it (${refusal})`),
+        (error: unknown) => resolve(`${UNKNOWN_TRUST}: ${messageOf(error)}`),
+      )
+      .finally(() => signal.removeEventListener("abort", onAbort));
+  });
+  if (problem !== "") throw new RollcallError("net/dial", NOT_VERIFIED + problem);
+  if (secured.destroyed) throw new RollcallError("net/dial", "EOF");
 }
 
 /**
@@ -222,51 +261,29 @@ function securityLevelOf({ acceptsWeakServers, skipVerify, context }: TlsOptions
  * The cache of OpenSSL's contexts. Parsing certificates, above all the system's authorities, takes
  * longer than a handshake.
  */
-const contexts = new WeakMap<TlsContext, Record<string, Promise<SecureContext>>>();
+const contexts = new WeakMap<TlsContext, Partial<Record<SecurityLevel, Promise<SecureContext>>>>();
 
-function contextOf(
-  options: TlsContext,
-  verifies: boolean,
-  level: SecurityLevel = "",
-): Promise<SecureContext> {
-  const variants = contexts.get(options) ?? {};
-  contexts.set(options, variants);
-  // Reading the store can fail, which must not affect a connection that doesn't need it.
-  const skipsStore = !verifies && options.ca === undefined && hasCertificateStore();
-  const variant = skipsStore ? `${level} without the store` : level;
-
-  return (variants[variant] ??= (skipsStore ? Promise.resolve([]) : trustedBy(options)).then(
-    (authorities) => createContext(options, level, authorities),
-    (error: unknown) => {
-      // The next connection tries to read the system's authorities again.
-      delete variants[variant];
-      throw error;
-    },
-  ));
+function contextOf(options: TlsContext, level: SecurityLevel = ""): Promise<SecureContext> {
+  const byLevel = contexts.get(options) ?? {};
+  contexts.set(options, byLevel);
+  return (byLevel[level] ??= createContext(options, level));
 }
 
-/** OpenSSL gets the authorities one by one, because it stops reading a text at a damaged one. */
-const trustedBy = async ({ ca }: TlsContext): Promise<string[]> =>
-  ca === undefined ? await systemAuthorities() : authorityBlocks(ca);
-
-function createContext(
-  options: TlsContext,
-  level: SecurityLevel,
-  authorities: string[],
-): SecureContext {
+async function createContext(options: TlsContext, level: SecurityLevel): Promise<SecureContext> {
   const { ca, cert, key, minVersion, ciphers, prefersOwnCiphers = false } = options;
   const { constants, getFips } = process.getBuiltinModule("node:crypto");
   const ecdhCurve = groupsOf(options);
-  const isChosen = ca !== undefined || hasTrustFiles() || hasCertificateStore();
+  // OpenSSL gets the authorities one by one, because it stops reading a text at a damaged one.
+  const authorities = ca === undefined ? await systemAuthorities() : authorityBlocks(ca);
+  const isChosen = ca !== undefined || hasTrustFiles();
   const tls = process.getBuiltinModule("node:tls");
   try {
     return tls.createSecureContext({
       // Node's default would add those of NODE_EXTRA_CA_CERTS, which bin/launch.cjs cannot hide
       // from it.
       ca: isChosen || authorities.length > 0 ? authorities : [...tls.rootCertificates],
-      // As in Go, each authority is trusted, also an intermediate one without its root. The
-      // Windows store is the exception: it also lists intermediates that Windows has only cached.
-      allowPartialTrustChain: ca !== undefined || process.platform !== "win32" || hasTrustFiles(),
+      // As in Go, each authority is trusted, also an intermediate one without its root.
+      allowPartialTrustChain: true,
       ...(cert === undefined ? {} : { cert: withIssuer(cert, ca) }),
       ...(key === undefined ? {} : { key: normalizePrivateKey(key) }),
       ...(minVersion === undefined ? {} : { minVersion }),
@@ -344,7 +361,7 @@ export async function secureAccepted(
   signal: AbortSignal,
 ): Promise<AcceptedTls> {
   try {
-    const secureContext = await contextOf(context, requiresCertificate);
+    const secureContext = await contextOf(context);
     signal.throwIfAborted();
     if (stream.destroyed) throw new RollcallError("net/dial", "EOF");
     const { TLSSocket } = process.getBuiltinModule("node:tls");
@@ -463,13 +480,15 @@ const BATCH_FILES = 32;
 const hasTrustFiles = (): boolean =>
   Boolean(process.env["SSL_CERT_FILE"] || process.env["SSL_CERT_DIR"]);
 
+const usesStore = (): boolean => hasCertificateStore() && !hasTrustFiles();
+
 /**
  * Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR`
  * replace the default files. On Windows and macOS, either one replaces the system's store.
  */
 async function readSystemAuthorities(): Promise<readonly string[]> {
   const { SSL_CERT_FILE: file = "", SSL_CERT_DIR: directories = "" } = process.env;
-  if (hasCertificateStore() && !hasTrustFiles()) return await storedAuthorities();
+  if (usesStore()) return storedAuthorities();
 
   // On Windows, every user could create the Unix directories, and so add an authority.
   const [bundles, folders] = hasCertificateStore() ? [[], []] : [BUNDLES, DIRECTORIES];

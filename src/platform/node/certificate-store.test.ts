@@ -1,18 +1,22 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { pem } from "../../tls/testkit.ts";
-import { askSystem } from "./certificate-store.ts";
+import { askSystem, type ServerChain } from "./certificate-store.ts";
 import { useStore } from "./certificate-store.testkit.ts";
 
 const der = (name: string): Buffer => new X509Certificate(pem(`${name}.pem`)).raw;
 const SHORT = { host: "", certificates: [der("server")] };
 const LONG = { host: "web.test", certificates: [der("no-subject"), der("intermediate-ca")] };
 
+const askAll = (chains: readonly ServerChain[]): Promise<string[]> =>
+  Promise.all(chains.map(askSystem));
+
 describe("on Windows", () => {
   test("one process verifies all chains", async () => {
     const tool = useStore("win32", () => ({ stdout: "refused ExplicitDistrust\r\ntrusted\r\n" }));
-    expect(await askSystem([LONG, SHORT])).toEqual(["ExplicitDistrust", ""]);
+    expect(await askAll([LONG, SHORT])).toEqual(["ExplicitDistrust", ""]);
 
     expect(tool).toHaveBeenCalledOnce();
     const [args = [], input = ""] = tool.mock.lastCall ?? [];
@@ -25,9 +29,21 @@ describe("on Windows", () => {
     expect(args.join()).not.toMatch(/["\n]/);
   });
 
+  test("chains that arrive while PowerShell runs share its next run, even if it fails", async () => {
+    const tool = useStore("win32", () => ({ stdout: "trusted\r\nrefused Revoked\r\n" }));
+    let later: Promise<string[]> | undefined;
+    tool.mockImplementationOnce(async () => {
+      later = askAll([SHORT, LONG]);
+      await setTimeout(10);
+      return { error: { code: `EMFILE after ${tool.mock.calls.length} run` } };
+    });
+    await expect(askSystem(SHORT)).rejects.toThrow("EMFILE after 1 run");
+    expect(await later).toEqual(["", "Revoked"]);
+  });
+
   test.each(["refused \r\n", "refused not trusted\r\n"])("%j is a refusal", async (stdout) => {
     useStore("win32", () => ({ stdout }));
-    expect(await askSystem([SHORT])).toEqual([expect.stringMatching(/\w/)]);
+    expect(await askAll([SHORT])).toEqual([expect.stringMatching(/\w/)]);
   });
 
   test.each([
@@ -37,7 +53,7 @@ describe("on Windows", () => {
     [{ stderr: "\r\nCannot create type.\r\nAt line:1", error: { code: 1 } }, "Cannot create type."],
   ])("%j is no verdict on two chains", async (result, message) => {
     useStore("win32", () => result);
-    await expect(askSystem([LONG, SHORT])).rejects.toThrow(`powershell.exe: ${message}`);
+    await expect(askAll([LONG, SHORT])).rejects.toThrow(`powershell.exe: ${message}`);
   });
 });
 
@@ -51,7 +67,7 @@ describe("on macOS", () => {
       given = filesIn(args).map((file) => new X509Certificate(readFileSync(file)).raw);
       return {};
     });
-    expect(await askSystem([LONG])).toEqual([""]);
+    expect(await askAll([LONG])).toEqual([""]);
 
     const [args = []] = tool.mock.lastCall ?? [];
     expect(args.slice(0, 5)).toEqual(["verify-cert", "-p", "ssl", "-s", "web.test"]);
@@ -64,12 +80,12 @@ describe("on macOS", () => {
     ["Cert Verify Result: CSSMERR_TP_CERT_REVOKED\n", "CSSMERR_TP_CERT_REVOKED"],
   ])("%j refuses only its own chain", async (stderr, refusal) => {
     useStore("darwin", (args) => (args.includes("-s") ? { stderr, error: { code: 1 } } : {}));
-    expect(await askSystem([LONG, SHORT])).toEqual([refusal, ""]);
+    expect(await askAll([LONG, SHORT])).toEqual([refusal, ""]);
   });
 
   test("another error is no verdict", async () => {
     useStore("darwin", () => ({ stderr: "SecTrustEvaluate: -26276\n", error: { code: 1 } }));
-    await expect(askSystem([SHORT])).rejects.toThrow("security: SecTrustEvaluate: -26276");
+    await expect(askAll([SHORT])).rejects.toThrow("security: SecTrustEvaluate: -26276");
   });
 });
 
@@ -77,9 +93,8 @@ describe.each(["win32", "darwin"] as const)("on %s", (os) => {
   test.each([
     [{ code: "ENOENT" }, "ENOENT"],
     [{ code: null, signal: "SIGKILL" }, "SIGKILL"],
-    [{ code: 0, killed: true }, "timed out"],
   ])("a tool that ends with %j gives no verdict", async (error, message) => {
     useStore(os, () => ({ stdout: "trusted\r\n", error }));
-    await expect(askSystem([SHORT])).rejects.toThrow(message);
+    await expect(askAll([SHORT])).rejects.toThrow(message);
   });
 });

@@ -30,7 +30,7 @@ export function useStore(
     void text(stdin)
       .then((input) => tool(args, input))
       .then(({ error = null, stdout = "", stderr = "" }) => done(error, stdout, stderr));
-    return { stdin };
+    return { stdin, stdio: [], unref() {} };
   }
   const load = process.getBuiltinModule.bind(process);
   const tls = { ...load("node:tls"), getCACertificates: () => authorities };

@@ -1,6 +1,6 @@
 /** The Windows certificate store and the macOS keychain: their authorities and their verifiers. */
-import type { ExecException } from "node:child_process";
 import { promises as fs } from "node:fs";
+import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { certificatePem } from "./pem.ts";
@@ -39,15 +39,11 @@ export function storedAuthorities(): readonly string[] {
  * Asks the system's verifier, which alone knows what the user, a policy or the vendor has blocked.
  * Go calls the same functions of the system, and Node can reach them only through a tool.
  *
- * @returns for each chain, why the system refuses it, or "" if it trusts it
+ * @returns why the system refuses the chain, or "" if it trusts it
  * @throws if the tool fails
  */
-export async function askSystem(chains: readonly ServerChain[]): Promise<string[]> {
-  if (process.platform === "win32") return await askWindows(chains);
-  const refusals = [];
-  for (const chain of chains) refusals.push(await askMacos(chain));
-  return refusals;
-}
+export const askSystem = (chain: ServerChain): Promise<string> =>
+  process.platform === "win32" ? askWindows(chain) : askMacos(chain);
 
 interface ToolResult {
   readonly exitCode: number;
@@ -55,17 +51,23 @@ interface ToolResult {
   readonly stderr: string;
 }
 
-/** @throws if the tool cannot start, or is killed */
+/**
+ * Runs a tool that doesn't keep this process alive, since nobody may be waiting for it anymore.
+ *
+ * @throws if the tool cannot start, or is killed
+ */
 function runTool(tool: string, args: readonly string[], input = ""): Promise<ToolResult> {
   const { execFile } = process.getBuiltinModule("node:child_process");
-  const options = { timeout: TOOL_TIMEOUT_MS, windowsHide: true };
+  const options = { signal: AbortSignal.timeout(TOOL_TIMEOUT_MS), windowsHide: true };
   return new Promise((resolve, reject) => {
-    const child = execFile(tool, args, options, (error: ExecException | null, stdout, stderr) => {
+    const child = execFile(tool, args, options, (error, stdout, stderr) => {
       const exitCode = error === null ? 0 : error.code;
-      if (typeof exitCode === "number" && !error?.killed) resolve({ exitCode, stdout, stderr });
-      else
-        reject(new Error(`${tool}: ${error?.killed ? "timed out" : (error?.signal ?? exitCode)}`));
+      const cause = options.signal.aborted ? "timed out" : (error?.signal ?? exitCode);
+      if (typeof exitCode === "number") resolve({ exitCode, stdout, stderr });
+      else reject(new Error(`${tool}: ${cause}`));
     });
+    child.unref();
+    for (const pipe of child.stdio) (pipe as Socket | null)?.unref();
     // A tool that exits before it has read its input is reported above.
     child.stdin?.on("error", () => {}).end(input);
   });
@@ -91,8 +93,19 @@ const WINDOWS_SCRIPT = `
     } catch { 'refused ' + $_.Exception.GetBaseException().GetType().Name }
   }`.replaceAll(/\n\s*/g, " ");
 
-/** Verifies all chains in one process, because PowerShell takes half a second to start. */
-async function askWindows(chains: readonly ServerChain[]): Promise<string[]> {
+/** The chains that wait for the next run of PowerShell. */
+const waiting: ServerChain[] = [];
+let lastRun: Promise<readonly string[]> = Promise.resolve([]);
+
+/** PowerShell takes half a second to start, so one runs at a time, for all chains that wait. */
+async function askWindows(chain: ServerChain): Promise<string> {
+  const index = waiting.push(chain) - 1;
+  const start = (): Promise<string[]> => runPowerShell(waiting.splice(0));
+  if (index === 0) lastRun = lastRun.then(start, start);
+  return (await lastRun)[index] ?? "no answer";
+}
+
+async function runPowerShell(chains: readonly ServerChain[]): Promise<string[]> {
   const tool = systemTool("WindowsPowerShell\\v1.0\\powershell.exe");
   const lines = chains.map(({ certificates }) => certificates.map((der) => der.join()).join(" "));
   const args = ["-NoProfile", "-NonInteractive", "-Command", WINDOWS_SCRIPT];

@@ -8,68 +8,52 @@ const chain = (host: string, der = "a"): ServerChain => ({
   certificates: [Buffer.from(der)],
 });
 const WEB = chain("web");
+const BLOCKED = "x509: the system doesn't trust it (blocked)";
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 function setUp() {
   const system = { minutes: 0, refusal: "" };
-  const ask = vi.fn(async (chains: readonly ServerChain[]) => chains.map(() => system.refusal));
+  const ask = vi.fn(async () => system.refusal);
   const now = (): Instant => (system.minutes * 60_000) as Instant;
   return { system, ask, verdicts: new SystemVerdicts({ now }, ask) };
 }
 
 test("a verdict counts only for its name and its certificates", async () => {
-  const { system, verdicts } = setUp();
-  expect(await verdicts.refusalOf(WEB)).toBe("");
+  const { system, ask, verdicts } = setUp();
+  expect(await verdicts.problemOf(WEB)).toBe("");
   system.refusal = "blocked";
-  const answers = [WEB, chain("db"), chain("web", "b")].map((one) => verdicts.refusalOf(one));
-  expect(await Promise.all(answers)).toEqual(["", "blocked", "blocked"]);
-});
-
-test("chains that arrive while the tool runs share its next run", async () => {
-  const { ask, verdicts } = setUp();
-  let answer = (_refusals: string[]): void => {};
-  ask.mockImplementationOnce(() => new Promise((resolve) => (answer = resolve)));
-  const first = verdicts.refusalOf(WEB);
-  await settle();
-  const later = ["web", "db", "mail", "db"].map((host) => verdicts.refusalOf(chain(host)));
-  await settle();
-  expect(ask).toHaveBeenCalledOnce();
-
-  answer(["blocked"]);
-  expect(await Promise.all([first, ...later])).toEqual(["blocked", "blocked", "", "", ""]);
-  const hosts = ask.mock.calls.map(([chains]) => chains.map(({ host }) => host));
-  expect(hosts).toEqual([["web"], ["db", "mail"]]);
+  const chains = [WEB, chain("db"), chain("db"), chain("web", "b")];
+  const problems = await Promise.all(chains.map((one) => verdicts.problemOf(one)));
+  expect(problems).toEqual(["", BLOCKED, BLOCKED, BLOCKED]);
+  expect(ask).toHaveBeenCalledTimes(3);
 });
 
 test("trust is renewed in the background, and so ends after a block", async () => {
   const { system, verdicts } = setUp();
-  await verdicts.refusalOf(WEB);
+  await verdicts.problemOf(WEB);
   Object.assign(system, { minutes: 10, refusal: "blocked" });
-  expect(await verdicts.refusalOf(WEB)).toBe("");
+  expect(await verdicts.problemOf(WEB)).toBe("");
   await settle();
-  expect(await verdicts.refusalOf(WEB)).toBe("blocked");
+  expect(await verdicts.problemOf(WEB)).toBe(BLOCKED);
 });
 
 test("trust outlasts a failing tool, but only for an hour", async () => {
   const { system, ask, verdicts } = setUp();
-  await verdicts.refusalOf(WEB);
+  await verdicts.problemOf(WEB);
   ask.mockRejectedValue(new Error("timed out"));
-  for (system.minutes of [10, 59]) {
-    expect(await verdicts.refusalOf(WEB)).toBe("");
+  for (system.minutes of [10, 59.5]) {
+    expect(await verdicts.problemOf(WEB)).toBe("");
     await settle();
   }
   system.minutes = 60;
-  await expect(verdicts.refusalOf(WEB)).rejects.toThrow("timed out");
+  expect(await verdicts.problemOf(WEB)).toContain("set SSL_CERT_FILE: timed out");
 });
 
-test("a refusal counts for a minute, and a failure not at all", async () => {
+test("a failure and a refusal each count for a minute", async () => {
   const { system, ask, verdicts } = setUp();
-  ask.mockRejectedValueOnce(new Error("timed out"));
-  await expect(verdicts.refusalOf(WEB)).rejects.toThrow("timed out");
-  system.refusal = "blocked";
-  expect(await verdicts.refusalOf(WEB)).toBe("blocked");
-  Object.assign(system, { minutes: 0.9, refusal: "" });
-  expect(await verdicts.refusalOf(WEB)).toBe("blocked");
-  system.minutes = 1;
-  expect(await verdicts.refusalOf(WEB)).toBe("");
+  ask.mockRejectedValueOnce(new Error("timed out")).mockResolvedValueOnce("blocked");
+  const problems = [];
+  for (system.minutes of [0, 0.9, 1, 1.9, 2]) problems.push(await verdicts.problemOf(WEB));
+  const failure = expect.stringContaining("timed out");
+  expect(problems).toEqual([failure, failure, BLOCKED, BLOCKED, ""]);
 });

@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { promises as fs } from "node:fs";
 import { delimiter } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { pem, simulatedNetwork, testFile } from "../../tls/testkit.ts";
@@ -124,15 +125,18 @@ describe("with a certificate store", () => {
     expect(tool.mock.lastCall?.[0]).toContain("server.dc1.consul");
   });
 
-  test("a server is refused while the system cannot be asked, and is then verified once", async () => {
-    const tool = useStore("win32", () => TRUSTED, [pem("ca.pem")]);
-    tool.mockReturnValueOnce({ error: { code: "EACCES" } });
-    expect(await read(chainOf("server"))).toMatch(/set SSL_CERT_FILE: .*powershell.exe: EACCES/);
-    expect([await read(chainOf("server")), await read(chainOf("server"))]).toEqual([
-      "hello",
-      "hello",
-    ]);
-    expect(tool).toHaveBeenCalledTimes(2);
+  test("a trusted server is verified once, and its first bytes are kept", async () => {
+    const tool = useStore("win32", () => setTimeout(20, TRUSTED), [pem("ca.pem")]);
+    expect(await read(chainOf("server"))).toBe("hello");
+    expect(await read(chainOf("server"))).toBe("hello");
+    expect(tool).toHaveBeenCalledOnce();
+  });
+
+  test("a server is refused if the system cannot be asked", async () => {
+    useStore("win32", () => ({ error: { code: "EACCES" } }), [pem("ca.pem")]);
+    expect(await read(chainOf("server"), { acceptsAnyName: true })).toMatch(
+      /set SSL_CERT_FILE: .*powershell.exe: EACCES/,
+    );
   });
 
   test("the wait for the system ends with the signal", async () => {

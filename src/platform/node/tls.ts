@@ -9,6 +9,7 @@ import type { Duplex } from "node:stream";
 import type { ConnectionOptions, PeerCertificate, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
 import { errnoOf, errnoText } from "../go-errors.ts";
+import { pause } from "../timers.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nameMismatch } from "./certificate-names.ts";
 import { askSystem, hasCertificateStore, storedAuthorities } from "./certificate-store.ts";
@@ -27,7 +28,6 @@ import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../p
 
 const NOT_VERIFIED = "tls: failed to verify certificate: ";
 const UNKNOWN_AUTHORITY = "x509: certificate signed by unknown authority";
-const UNKNOWN_TRUST = "cannot ask the system whether it is trusted, so set SSL_CERT_FILE";
 const EXPIRED = "x509: certificate has expired or is not yet valid";
 const TLS_TEXTS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: EXPIRED,
@@ -111,25 +111,30 @@ async function requireSystemTrust(
   host: string,
   signal: AbortSignal,
 ): Promise<void> {
+  const requireOpen = (): void => {
+    signal.throwIfAborted();
+    if (secured.destroyed) throw new RollcallError("net/dial", errorText(secured.errored ?? "EOF"));
+  };
+  requireOpen();
   // A root is its own issuer.
   const chain = new Set([secured.getPeerCertificate(true)]);
   for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
   const certificates = [...chain].map(({ raw }) => raw);
 
-  const problem = await new Promise<string>((resolve, reject) => {
-    signal.throwIfAborted();
-    const onAbort = (): void => reject(signal.reason);
-    signal.addEventListener("abort", onAbort);
-    void systemVerdicts
-      .refusalOf({ certificates, host })
-      .then(
-        (refusal) => resolve(refusal && `x509: the system doesn't trust it (${refusal})`),
-        (error: unknown) => resolve(`${UNKNOWN_TRUST}: ${messageOf(error)}`),
-      )
-      .finally(() => signal.removeEventListener("abort", onAbort));
+  // The timer of this pause keeps the process alive.
+  const answered = new AbortController();
+  const stop = (): void => answered.abort();
+  let problem = "no answer";
+  void systemVerdicts.problemOf({ certificates, host }).then((result) => {
+    problem = result;
+    stop();
   });
+  signal.addEventListener("abort", stop, { signal: answered.signal });
+  await pause(nodeClock, Infinity, answered.signal);
+
+  signal.throwIfAborted();
   if (problem !== "") throw new RollcallError("net/dial", NOT_VERIFIED + problem);
-  if (secured.destroyed) throw new RollcallError("net/dial", "EOF");
+  requireOpen();
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   type AclResource,
   type ResolvedToken,
 } from "../../acl/index.ts";
+import { runInPortions, type Steps } from "../../collections/index.ts";
 import { ANONYMOUS_ACCESSOR_ID, type Node } from "../../model/index.ts";
 import type { Scheduler } from "../../platform/index.ts";
 import type { Answer, MethodName, Methods, QueryMeta } from "../../rpc/index.ts";
@@ -110,6 +111,16 @@ export const filterValue =
     };
     return filtered instanceof Promise ? filtered.then(toAnswer) : toAnswer(filtered);
   };
+
+/** Like `filterValue`, for a value that can be as large as the catalog. */
+export const filterLargeValue = <V extends object>(
+  caller: ResolvedToken,
+  { scheduler }: AccessContext,
+  filter: (value: V) => Steps<V>,
+): ReplyFilter<Answer<V>> =>
+  filterValue<V>(caller, (value) =>
+    runInPortions(filter(value), () => scheduler.wait("normal", "long reads")),
+  );
 
 /**
  * Notes in an answer that the caller may read only a part. Anyone can send requests without a

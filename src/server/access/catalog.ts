@@ -23,7 +23,13 @@ import type { Answer, Instances, NodeDump } from "../../rpc/index.ts";
 import type { ServiceRecord } from "../state/index.ts";
 import { summarizeAfterOthers } from "./catalog-summary.ts";
 import { requireDeregistration, requireRegistration } from "./affected-records.ts";
-import { filterValue, type AccessRules, type ReplyFilter } from "./access-rule.ts";
+import {
+  filterLargeValue,
+  filterValue,
+  type AccessContext,
+  type AccessRules,
+  type ReplyFilter,
+} from "./access-rule.ts";
 import { historyFilterOf } from "./history.ts";
 import { requireUsageAccess } from "./usage.ts";
 
@@ -68,6 +74,14 @@ export const filterNodes = (
   instances: readonly CheckServiceNode[],
 ): readonly CheckServiceNode[] =>
   instances.filter(({ Node, Service }) => canReadInstance(caller, Node.Node, Service.Service));
+
+const filterNodesInSteps = (
+  caller: ResolvedToken,
+  instances: readonly CheckServiceNode[],
+): Steps<CheckServiceNode[]> =>
+  filterInSteps(instances, ({ Node, Service }) =>
+    canReadInstance(caller, Node.Node, Service.Service),
+  );
 
 /** Returns the instances of a service that the caller may see. */
 export function* readableInstances(
@@ -132,12 +146,14 @@ function filterServiceNodes(
 
 function filterChecks(
   caller: ResolvedToken,
+  context: AccessContext,
   readsAll: boolean,
 ): ReplyFilter<Answer<{ readonly HealthChecks: readonly HealthCheck[] }>> | undefined {
   if (readsAll) return undefined;
-  return filterValue(caller, ({ HealthChecks }) => ({
-    HealthChecks: HealthChecks.filter((check) => canReadCheck(caller, check)),
-  }));
+  return filterLargeValue(caller, context, function* ({ HealthChecks }) {
+    const isReadable = (check: HealthCheck): boolean => canReadCheck(caller, check);
+    return { HealthChecks: yield* filterInSteps(HealthChecks, isReadable) };
+  });
 }
 
 export const catalogAccess: AccessRules<"Catalog"> = {
@@ -219,26 +235,37 @@ export const healthAccess: AccessRules<"Health"> = {
   "Health.ServiceNodes": (caller, { ServiceName }) => filterInstances(caller, ServiceName),
   "Health.ConnectNodes": filterProxies,
   "Health.IngressNodes": filterProxies,
-  "Health.NodeChecks": (caller, { Node }) =>
-    filterChecks(caller, canReadAllServicesOnNode(caller.authorizer, Node)),
-  "Health.ServiceChecks": (caller, { ServiceName }) =>
-    filterChecks(caller, canReadServiceOnAllNodes(caller.authorizer, ServiceName)),
-  "Health.ChecksInState": (caller) => filterChecks(caller, canReadCatalog(caller.authorizer)),
+  "Health.NodeChecks": (caller, { Node }, context) =>
+    filterChecks(caller, context, canReadAllServicesOnNode(caller.authorizer, Node)),
+  "Health.ServiceChecks": (caller, { ServiceName }, context) =>
+    filterChecks(caller, context, canReadServiceOnAllNodes(caller.authorizer, ServiceName)),
+  "Health.ChecksInState": (caller, _, context) =>
+    filterChecks(caller, context, canReadCatalog(caller.authorizer)),
 };
 
 function filterNodeDump(
   caller: ResolvedToken,
+  context: AccessContext,
   readsAll: boolean,
 ): ReplyFilter<Answer<NodeDump>> | undefined {
   if (readsAll) return undefined;
-  return filterValue(caller, ({ Dump, ImportedDump }) => ({
-    Dump: Dump.flatMap((node) => readablePart(caller, node) ?? []),
-    ...(ImportedDump && {
-      ImportedDump: ImportedDump.flatMap(
-        (node) => readablePart(readerOfImports(caller), node) ?? [],
-      ),
-    }),
-  }));
+  return filterLargeValue(caller, context, function* ({ Dump, ImportedDump }) {
+    const imported = ImportedDump && (yield* readableParts(readerOfImports(caller), ImportedDump));
+    return {
+      Dump: yield* readableParts(caller, Dump),
+      ...(imported && { ImportedDump: imported }),
+    };
+  });
+}
+
+function* readableParts(caller: ResolvedToken, nodes: readonly NodeInfo[]): Steps<NodeInfo[]> {
+  const parts: NodeInfo[] = [];
+  for (const node of nodes) {
+    const part = readablePart(caller, node);
+    if (part !== undefined) parts.push(part);
+    yield;
+  }
+  return parts;
 }
 
 /** Returns what the caller may read of a node; undefined: nothing. */
@@ -329,18 +356,21 @@ export const internalAccess: AccessRules<"Internal"> = {
     requireAccess(caller, "mesh", "", "write");
     return undefined;
   },
-  "Internal.NodeDump": (caller) => filterNodeDump(caller, canReadCatalog(caller.authorizer)),
-  "Internal.NodeInfo": (caller, { Node }) =>
-    filterNodeDump(caller, canReadAllServicesOnNode(caller.authorizer, Node)),
-  "Internal.ServiceDump": (caller) =>
+  "Internal.NodeDump": (caller, _, context) =>
+    filterNodeDump(caller, context, canReadCatalog(caller.authorizer)),
+  "Internal.NodeInfo": (caller, { Node }, context) =>
+    filterNodeDump(caller, context, canReadAllServicesOnNode(caller.authorizer, Node)),
+  "Internal.ServiceDump": (caller, _, context) =>
     canReadCatalog(caller.authorizer)
       ? undefined
-      : filterValue(caller, ({ Nodes, ImportedNodes }) => ({
-          Nodes: filterNodes(caller, Nodes),
-          ...(ImportedNodes && {
-            ImportedNodes: filterNodes(readerOfImports(caller), ImportedNodes),
-          }),
-        })),
+      : filterLargeValue(caller, context, function* ({ Nodes, ImportedNodes }) {
+          const imported =
+            ImportedNodes && (yield* filterNodesInSteps(readerOfImports(caller), ImportedNodes));
+          return {
+            Nodes: yield* filterNodesInSteps(caller, Nodes),
+            ...(imported && { ImportedNodes: imported }),
+          };
+        }),
 };
 
 export const coordinateAccess: AccessRules<"Coordinate"> = {

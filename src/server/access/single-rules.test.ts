@@ -2,7 +2,7 @@
  * The conditions of single access rules, without a server. access-rules.test.ts shows that each
  * method has a rule, and that a server applies it.
  */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { LIMITS } from "../../limits/index.ts";
 import { testMemory } from "../../limits/testkit.ts";
 import { ANONYMOUS_ACCESSOR_ID, ZERO_QUERY, type ConfigEntry } from "../../model/index.ts";
@@ -288,4 +288,25 @@ test("writing a config entry needs access to its service, and to read where it r
   const canWrite = (permissions: string) => canWriteEntry(callerWith(permissions), entry);
   const permissions = ["service:web:write service:db:read", "service:web:write", "service:*:read"];
   expect(permissions.map(canWrite)).toEqual([true, false, false]);
+});
+
+const CHECK = { Node: "n1", ServiceName: "web" };
+const INSTANCE = { Node: { Node: "n1" }, Service: { Service: "web" } };
+
+test.each<[method: Method, list: string, readable: object, hidden: object]>([
+  ["Health.ChecksInState", "HealthChecks", CHECK, { ...CHECK, ServiceName: "db" }],
+  ["Internal.NodeDump", "Dump", { Node: "n1", Services: [], Checks: [CHECK] }, { Node: "n2" }],
+  ["Internal.ServiceDump", "Nodes", INSTANCE, { ...INSTANCE, Service: { Service: "db" } }],
+])("%s lets other work run while it filters a long list", async (method, list, ...pair) => {
+  const wait = vi.spyOn(CONTEXT.scheduler, "wait").mockResolvedValue();
+  onTestFinished(() => wait.mockRestore());
+  const filter = authorize(method, "node:n1:read service:web:read", {});
+  const value = { [list]: Array.from({ length: 5000 }, () => pair).flat() };
+
+  const reply = await filter?.({ value, meta: {} } as never, new FilteredValues(testMemory()));
+  expect(reply).toEqual({
+    value: { [list]: Array.from({ length: 5000 }, () => pair[0]) },
+    meta: { IsFilteredByAcls: true },
+  });
+  expect(wait).toHaveBeenCalled();
 });

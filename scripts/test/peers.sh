@@ -416,5 +416,13 @@ get_kubernetes() {
 }
 [ "${FULL_SIZE:-}" != 1 ] || provide kubernetes get_kubernetes
 
+# A tree that replaces Wine's own powershell.exe, which does nothing.
+get_windows_powershell() {
+  unpack_from_conda --platform win-64 powershell==7.5.4
+  mv "$home"/root/powershell/{pwsh,powershell}.exe
+  mv "$home/root/powershell" "$cache/bin/windows-powershell"
+}
+[ "${FULL_SIZE:-}" != 1 ] || provide windows-powershell get_windows_powershell
+
 rm -rf "$home"
 echo "$cache/bin"

@@ -60,7 +60,10 @@ const SYSTEMD_TREES = ["nspawn", "openssh", "debian-root", "debian-shop"];
 const OTHER_REQUIREMENTS: Readonly<Record<string, () => boolean>> = {
   /** Other systems have only one loopback address. */
   linux: () => process.platform === "linux",
-  wine: () => process.arch === "x64" && findProgram("wine") !== undefined,
+  /** With PowerShell for Windows, a tree of scripts/test/peers.sh. */
+  wine: () =>
+    process.arch === "x64" &&
+    ["wine", "windows-powershell"].every((name) => findProgram(name) !== undefined),
   "consul-1_16": () => CONSUL_1_16 !== undefined,
   /** The Node of the single executable, which npm installs. */
   "executable-node": () => existsSync(PACKAGED_NODE),

@@ -8,13 +8,14 @@
  */
 import { X509Certificate } from "node:crypto";
 import { Resolver } from "node:dns/promises";
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { nodeProgram } from "../../../scripts/build/node-programs.ts";
 import { createDirectory, eventually, http, Program, run } from "../harness/index.ts";
 import { Machines } from "../harness/machines.ts";
+import { findProgram } from "../harness/requirements.ts";
 
 const NODE_VERSION = "22.21.1";
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -52,6 +53,8 @@ describe("the executable for Windows", () => {
     `WINEPREFIX=${join(directory, "wine")}`,
     `WINEPATH=${toWinePath(nodeDirectory)}`,
     "WINEDEBUG=-all",
+    "WINEDLLOVERRIDES=powershell.exe=native,builtin",
+    "POWERSHELL_TELEMETRY_OPTOUT=1",
     // Wine reports an old version of Windows.
     "NODE_SKIP_PLATFORM_CHECK=1",
   ];
@@ -184,10 +187,11 @@ describe("the executable for Windows", () => {
     expect(code).toBe(0);
   });
 
+  // Wine's verifier ignores the store of untrusted certificates, so that one can't be tested here.
   test("an HTTPS check trusts only the roots that the certificate store trusts", async () => {
     const files = join(ROOT, "src/platform/node/testdata");
     const serve = `const [cert, key] = process.argv.slice(1).map((path) => fs.readFileSync(path));
-      https.createServer({ cert, key }, (_, response) => response.end()).listen(8443)`;
+      https.createServer({ cert, key }, (_, response) => response.end("true")).listen(8443)`;
     const pair = [join(files, "server.pem"), join(files, "server.key")];
     await using _target = new Program([...environment(), process.execPath, "-e", serve, ...pair]);
 
@@ -207,16 +211,24 @@ describe("the executable for Windows", () => {
     await expectOutput("before", "unknown authority");
 
     const ca = readFileSync(join(files, "ca.pem"));
-    for (const [store, expected] of [
-      ["CA", "unknown authority"],
-      ["Root", "200 OK"],
-      ["Disallowed", "unknown authority"],
-    ] as const) {
+    const addTo = async (store: string): Promise<void> => {
       writeFileSync(join(directory, "ca.reg"), toRegistryFile(ca, store));
       const { code } = await run(commandOf("reg.log", "import ca.reg", "reg"));
       expect(code, outputOf("reg.log")).toBe(0);
-      await expectOutput(store, expected);
-    }
+    };
+    await addTo("CA");
+    await expectOutput("unasked", "cannot ask the system");
+
+    const powerShell = join(directory, "wine/drive_c/windows/system32/WindowsPowerShell/v1.0");
+    rmSync(powerShell, { recursive: true });
+    symlinkSync(findProgram("windows-powershell") ?? "", powerShell);
+    await expectOutput("intermediate", "the system doesn't trust it (");
+    await addTo("Root");
+    await expectOutput("root", "200 OK");
+
+    // Only the wait for PowerShell keeps this command alive.
+    await run(commandOf("put.log", "kv put -http-addr=https://127.0.0.1:8443 key value"));
+    expect(outputOf("put.log")).toContain("Success!");
   });
 
   // This test is the last one, because its app runs until Wine stops.

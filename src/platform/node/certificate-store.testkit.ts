@@ -26,11 +26,11 @@ export function useStore(
 ): Mock<Tool> {
   const tool = vi.fn(verifier);
   function execFile(_program: string, args: string[], _options: object, done: Done): object {
-    const stdin = new PassThrough();
+    const stdin = Object.assign(new PassThrough(), { unref() {} });
     void text(stdin)
       .then((input) => tool(args, input))
       .then(({ error = null, stdout = "", stderr = "" }) => done(error, stdout, stderr));
-    return { stdin, stdio: [], unref() {} };
+    return { stdin, unref() {} };
   }
   const load = process.getBuiltinModule.bind(process);
   const tls = { ...load("node:tls"), getCACertificates: () => authorities };

@@ -67,7 +67,7 @@ function runTool(tool: string, args: readonly string[], input = ""): Promise<Too
       else reject(new Error(`${tool}: ${cause}`));
     });
     child.unref();
-    for (const pipe of child.stdio) (pipe as Socket | null)?.unref();
+    for (const pipe of [child.stdin, child.stdout, child.stderr]) (pipe as Socket | null)?.unref();
     // A tool that exits before it has read its input is reported above.
     child.stdin?.on("error", () => {}).end(input);
   });

@@ -129,8 +129,9 @@ async function requireSystemTrust(
     problem = result;
     stop();
   });
-  signal.addEventListener("abort", stop, { signal: answered.signal });
+  signal.addEventListener("abort", stop);
   await pause(nodeClock, Infinity, answered.signal);
+  signal.removeEventListener("abort", stop);
 
   signal.throwIfAborted();
   if (problem !== "") throw new RollcallError("net/dial", NOT_VERIFIED + problem);

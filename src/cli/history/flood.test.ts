@@ -175,6 +175,9 @@ test(
     const Rules = `${writes("prod/")} key_prefix "team/" { policy = "read" }`;
     await lab.send(ROOT, "PUT acl/policy", { Name, Rules });
     await lab.send(ROOT, "PUT acl/token", { SecretID, Policies: [{ Name }] });
+    // A new policy gives no access to earlier values, so the keys are deleted again.
+    await lab.restore(ROOT);
+    await lab.send(QUIET, "DELETE kv/prod/?recurse");
     await lab.flood(LOUD, "team/secret/");
     const guess = (prefix: string) => lab.history(`kind=key&prefix=${prefix}`, SecretID);
     expect(await guess("team/s")).toEqual(await guess("team/x"));

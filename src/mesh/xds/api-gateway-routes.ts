@@ -6,7 +6,7 @@ import {
   type HttpRouteRule,
 } from "../../model/index.ts";
 import { hostnamesOf, type ApiListener } from "../api-gateway/index.ts";
-import { headerFields } from "./header-changes.ts";
+import { headerFieldsInTurn } from "./header-changes.ts";
 import type { Message } from "./messages.ts";
 import type { UpstreamSnapshot } from "./proxy-snapshot.ts";
 import { destinationOf, matchOf, settingsOf } from "./routes.ts";
@@ -147,7 +147,7 @@ export const lastNodeOf = ({ chain }: UpstreamSnapshot): string =>
 
 /**
  * Returns one action, or one for each split of the service. The filters of the service take
- * precedence over those of the rule.
+ * precedence over those of the rule. As in Consul, both change headers after the split.
  */
 function serviceActions(
   rule: HttpRouteRule,
@@ -160,23 +160,20 @@ function serviceActions(
   const timeouts = service.Filters.TimeoutFilter ?? rule.Filters.TimeoutFilter;
   const PrefixRewrite = (service.Filters.URLRewrite ?? rule.Filters.URLRewrite)?.Path ?? "";
   const settings = settingsOf({ ...retries, ...timeouts, PrefixRewrite });
+  const headers = mergeHeaders([rule, service]);
   return (splits?.length ? splits : [{ Weight: 100, NextNode: start, Definition: null }]).map(
     ({ Weight, NextNode, Definition }) => ({
       weight: service.Weight * (Weight / 100),
       fields: {
         route: { ...destinationOf(upstream, NextNode), ...settings },
-        ...headerFields(mergeHeaders(Definition, [rule, service])),
+        ...headerFieldsInTurn(Definition, headers),
       },
     }),
   );
 }
 
-/**
- * Merges the header changes of a split and of filters. Of several changes of one header, the last
- * one applies.
- */
+/** Merges the header changes of filters. Of several changes of one header, the last one applies. */
 function mergeHeaders(
-  split: HeaderChanges | null,
   filtered: readonly Pick<HttpRouteRule, "Filters" | "ResponseFilters">[],
 ): HeaderChanges {
   const merge = (all: readonly HeaderChanges["RequestHeaders"][]) => ({
@@ -187,7 +184,7 @@ function mergeHeaders(
   const requests = filtered.flatMap(({ Filters }) => Filters.Headers ?? []);
   const responses = filtered.flatMap(({ ResponseFilters }) => ResponseFilters?.Headers ?? []);
   return {
-    RequestHeaders: merge([split?.RequestHeaders ?? null, ...requests]),
-    ResponseHeaders: merge([split?.ResponseHeaders ?? null, ...responses]),
+    RequestHeaders: merge(requests),
+    ResponseHeaders: merge(responses),
   };
 }

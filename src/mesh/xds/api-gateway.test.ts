@@ -98,7 +98,7 @@ test("applies the splitter of a service, and fails the share of an unknown servi
   ];
   const upTo = (numerator: number) => ({ runtime_fraction: { default_value: { numerator } } });
   const cluster = (name: string) => ({ cluster: expect.stringMatching(`^${name}\\.`) as unknown });
-  const headers = [{ header: { key: "a", value: "service" } }, { header: { value: "split" } }];
+  const headers = [{ header: { value: "split" } }, { header: { key: "a", value: "service" } }];
   const routes = [
     { match: upTo(600_000), route: cluster("v1"), request_headers_to_add: headers },
     { match: upTo(800_000), route: cluster("v2") },
@@ -106,6 +106,21 @@ test("applies the splitter of a service, and fails the share of an unknown servi
   ];
   expect(resourcesOf(gateway(), route({ Services })).routes).toMatchObject([
     { virtual_hosts: [{ domains: ["*"], routes }] },
+  ]);
+});
+
+test.each([
+  [{ Add: { a: "rule" } }, ["a=split", "b=split", "a=rule"]],
+  [{ Set: { A: "rule" } }, ["b=split", "A=rule"]],
+  [{ Remove: ["b"] }, ["a=split"]],
+])("the filter %j changes the headers that a split has set", (filter, expected) => {
+  const rule = { Services: [{ Name: "web", Weight: 1 }], Filters: { Headers: [filter] } };
+  const request_headers_to_add = expected.map((one) => {
+    const [key, value] = one.split("=");
+    return { header: { key, value } };
+  });
+  expect(resourcesOf(gateway(), route(rule)).routes).toMatchObject([
+    { virtual_hosts: [{ routes: [{ request_headers_to_add }, {}] }] },
   ]);
 });
 

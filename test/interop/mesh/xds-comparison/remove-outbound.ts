@@ -223,21 +223,42 @@ export function ignoredSettings(pair: Pair): void {
   }
 }
 
+/** Whether a route belongs to a rule with several services. Each rule has its own path. */
+function hasSeveralServices({ mesh }: Pair, { match }: Json): boolean {
+  const path = match.path ?? match.prefix ?? match.safe_regex.regex;
+  return mesh.entries
+    .flatMap(({ entry }: Json) => entry.Rules ?? [])
+    .some(({ Matches, Services }) => Matches[0].Path.Value === path && Services.length > 1);
+}
+
+/** Returns the headers that remain if Envoy adds those of a cluster, and then applies its route. */
+function addedInTurn(field: string, ofCluster: Json, route: Json): Json {
+  const removed = route[field.replace(/add$/, "remove")] ?? [];
+  const added: Json = Object.fromEntries(
+    entriesOf(ofCluster).filter(([name]) => !removed.includes(name)),
+  );
+  for (const [name, option] of entriesOf(route[field])) {
+    added[name in added && !option.append_action ? `${name}+` : name] = option;
+  }
+  return added;
+}
+
 /**
  * Returns a route for each weighted cluster. `share` is the percentage of the requests for it and
  * for those before it.
  */
-function withoutWeights({ route, ...rest }: Json): readonly Json[] {
+function withoutWeights(pair: Pair, { route, ...rest }: Json): readonly Json[] {
   const { weighted_clusters, prefix_rewrite: _, ...action } = route;
   if (weighted_clusters === undefined) return [{ route, ...rest, share: 100 }];
   let reached = 0;
   return weighted_clusters.clusters
     .filter(({ weight }: Json) => weight > 0)
     .map(({ name, weight, ...headers }: Json) => {
-      const merged = entriesOf(headers).map(([field, value]) => [
-        field,
-        Array.isArray(value) ? [...(rest[field] ?? []), ...value] : { ...rest[field], ...value },
-      ]);
+      const merged = entriesOf(headers).map(([field, value]) => {
+        if (Array.isArray(value)) return [field, [...(rest[field] ?? []), ...value]];
+        if (hasSeveralServices(pair, rest)) return [field, { ...rest[field], ...value }];
+        return [field, addedInTurn(field, value, rest)];
+      });
       const share = Math.round((reached += weight) / 100);
       return {
         ...rest,
@@ -261,7 +282,7 @@ export function apiRules(pair: Pair): void {
       rollcall.tls_certificates.pop();
     }
     if (!consul.routes || !rollcall.routes) return;
-    consul.routes = consul.routes.flatMap(withoutWeights);
+    consul.routes = consul.routes.flatMap((route: Json) => withoutWeights(pair, route));
     for (const [at, own] of rollcall.routes.entries()) {
       own.share = Math.round((own.match.runtime_fraction?.default_value.numerator ?? 1e6) / 1e4);
       delete own.match.runtime_fraction;

@@ -9,7 +9,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
-import { beforeAll, describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { eventually, TEST_TIMEOUT_MS } from "../../harness/index.ts";
 import { furtherSeeds, SEED_TIME_MS } from "../../harness/seeds.ts";
 import { unlistedDifferences } from "./compare.ts";
@@ -18,11 +18,8 @@ import { MeshGroup, type AppliedMesh, type Observation } from "./mesh-group.ts";
 import { MESHES_PER_GROUP, randomMesh, type RandomMesh } from "./random-mesh.ts";
 
 const RECORDING = new URL("../../testdata/xds-1.16.json.br", import.meta.url);
-/**
- * A rule of an API gateway and a split of its service add the same header
- * (docs/migrate/differences.md#differences-in-envoys-configuration).
- */
-const DIFFERENT_SEED = 297;
+/** In these meshes, a rule of an API gateway and a split of its service change the same header. */
+const SAME_HEADER_SEEDS = [297, 46959241];
 /**
  * The seeds of two groups: the first allows connections by default. Together they need each row of
  * differences.ts.
@@ -80,6 +77,7 @@ async function waitUntilEqual(
 /** Yields each group's number, and its seeds. */
 function* listGroups(): Generator<readonly [number, readonly number[]]> {
   yield* RECORDED.entries();
+  for (const seed of SAME_HEADER_SEEDS) yield [Math.floor(seed / MESHES_PER_GROUP), [seed]];
   for (const group of furtherSeeds("groups of meshes", 1)) yield [group, seedsOf(group)];
 }
 
@@ -94,7 +92,7 @@ test(
     for (const [group, seeds] of listGroups()) {
       await using consul = await MeshGroup.start("consul-1.16", group);
       await using rollcall = await MeshGroup.start("rollcall", group);
-      for (const seed of seeds.filter((one) => one !== DIFFERENT_SEED)) {
+      for (const seed of seeds) {
         const mesh = randomMesh(seed);
         await using theirs = await consul.apply(mesh, hasBootstrap(seed));
         await using ours = await rollcall.apply(mesh, hasBootstrap(seed));
@@ -111,30 +109,6 @@ test(
     }
   },
 );
-
-describe(`mesh ${DIFFERENT_SEED}`, { tags: ["consul-1_16"] }, () => {
-  let differences: readonly string[] = [];
-
-  // An error in a hook is no expected failure, so any other difference of this mesh fails the file.
-  beforeAll(async () => {
-    const group = Math.floor(DIFFERENT_SEED / MESHES_PER_GROUP);
-    const mesh = randomMesh(DIFFERENT_SEED);
-    await using consul = await MeshGroup.start("consul-1.16", group);
-    await using rollcall = await MeshGroup.start("rollcall", group);
-    await using theirs = await consul.apply(mesh, false);
-    await using ours = await rollcall.apply(mesh, false);
-    const readConsul = () => (theirs.quietMs() > CONSUL_QUIET_MS ? theirs.observe() : undefined);
-    differences = await eventually(
-      "only the added headers differ",
-      async () => differencesOf(mesh, readConsul(), ours, new Set(DIFFERENCES)),
-      (lines) => lines.every((line) => line.includes("/request_headers_to_add/")),
-    );
-  });
-
-  test.fails("has the resources of Consul 1.16", () => {
-    expect(differences).toEqual([]);
-  });
-});
 
 test(
   "proxies get the recorded resources of Consul 1.16",

@@ -256,7 +256,7 @@ export const ENVOY = {
     consul:
       "The rule becomes one route with weighted clusters. Each service's `URLRewrite` is lost, and a service with a resolver is unreachable",
     rollcall:
-      "Each service gets its own route, with a `runtime_fraction` for its weight. `URLRewrite` and resolvers apply, and a service's value for a header replaces the rule's",
+      "Each service gets its own route, with a `runtime_fraction` for its weight. `URLRewrite` and resolvers apply. If the rule and a service both add or both set a header, only the service's value is sent",
     reason: "Each service in a rule can have its own filters, which require a separate route",
     difference: [
       "These routes reach services with resolvers, and rewrite paths for each service.",

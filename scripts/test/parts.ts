@@ -117,6 +117,7 @@ export const PART_ROWS: readonly Row[] = [
     files: [NOTIFICATIONS],
     subjects: sources("agent/notify server/reports status"),
   },
+  // With the scenarios for 60 instances, it takes about an hour.
   { name: "rollouts", files: [ROLLOUTS], subjects: sources("run") },
   { name: "long-run", files: [LONG_RUN], subjects: sources("agent server tls") },
   {

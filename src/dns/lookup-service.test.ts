@@ -155,24 +155,43 @@ test("returns NXDOMAIN without results, and SERVFAIL after an error", async () =
   expect((await sendQuery("ghost.query.consul", "A")).rcode).toBe("SERVFAIL");
 });
 
+/** Serves 20,000 instances, and notes the position of each one that is read. */
+async function setUpHugeService() {
+  const { sendQuery, delegate } = setUp();
+  const { value, meta } = await delegate.call("Health.ServiceNodes", {
+    ...DEFAULT_QUERY,
+    ServiceName: "web",
+    ServiceTags: [],
+    NodeMetaFilters: {},
+    Status: "any",
+  });
+  const first = value.Nodes[0] ?? expect.fail("no instance");
+  const read = new Set<number>();
+  const Nodes = Array.from({ length: 20_000 }, (_, at) => {
+    const service = { ...first.Service, Address: `10.0.${at >> 8}.${at & 255}` };
+    return {
+      ...first,
+      get Service() {
+        read.add(at);
+        return service;
+      },
+    };
+  });
+  vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
+  return { sendQuery, read };
+}
+
+test("an address query reads only the sample of a huge service", { tags: "ci" }, async () => {
+  const { sendQuery, read } = await setUpHugeService();
+  expect((await sendQuery("web.service.consul", "A")).answer).toHaveLength(3);
+  expect(read.size).toBe(16_384);
+});
+
 test.each(["A", "SRV"])(
   "returns a random selection of all instances of a huge service: %s",
   { tags: "ci" },
   async (type) => {
-    const { sendQuery, delegate } = setUp();
-    const { value, meta } = await delegate.call("Health.ServiceNodes", {
-      ...DEFAULT_QUERY,
-      ServiceName: "web",
-      ServiceTags: [],
-      NodeMetaFilters: {},
-      Status: "any",
-    });
-    const first = value.Nodes[0] ?? expect.fail("no instance");
-    const Nodes = Array.from({ length: 20_000 }, (_, at) => ({
-      ...first,
-      Service: { ...first.Service, Address: `10.0.${at >> 8}.${at & 255}` },
-    }));
-    vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
+    const { sendQuery } = await setUpHugeService();
     const replies = [];
     for (let left = 30; left > 0; left -= 1) {
       replies.push(await sendQuery("web.service.consul", type));

@@ -97,7 +97,7 @@ export async function serviceReply(
   if (question.type === RECORD_TYPES.SRV.code) {
     const reusable =
       (question.isRepeated === true || nodes.length <= question.answerMax) &&
-      !nodes.some((node) => needsNameResolution(instanceOf(node, question), question.zone));
+      !matching.some((node) => needsNameResolution(instanceOf(node, question), question.zone));
     // A reply that is used only once has no more answers than needed to detect truncation.
     const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
     const targets = srvTargets(inOrder, question, reusable ? ANSWERS_MAX : question.answerMax + 1);
@@ -106,10 +106,9 @@ export async function serviceReply(
     const order = reusable ? "random" : "fixed";
     return { reply: reply({ answers, order, usesUdpAnswerLimit: true }), reusable };
   }
-  const instances = nodes.map((node) => instanceOf(node, question));
-  const addresses = addressAnswers(instances, question, ttlS, ANSWERS_MAX);
+  const { addresses, names } = addressAnswers(nodes, question, ttlS, ANSWERS_MAX);
   if (addresses.answers.length > 0) return { reply: addresses, reusable: true };
-  const answers = await cnameAnswers(instances, question, ttlS, resolveName, randomInt);
+  const answers = await cnameAnswers(names, question, ttlS, resolveName, randomInt);
   if (answers.length === 0) return noData(question);
   return { reply: reply({ answers, usesUdpAnswerLimit: true }), reusable: false };
 }
@@ -143,8 +142,7 @@ export function addressesReply(
   nodes: readonly CheckServiceNode[],
   question: ServiceQuestion,
 ): Reply {
-  const instances = nodes.map((node) => instanceOf(node, question));
-  return addressAnswers(instances, question, serviceTtlS(question), Infinity);
+  return addressAnswers(nodes, question, serviceTtlS(question), Infinity).addresses;
 }
 
 /**
@@ -230,15 +228,23 @@ async function resolveAddresses(
     .map((record) => ({ ...record, ttlS }));
 }
 
+/**
+ * Reads instances until it has `max` addresses, so that a huge service doesn't block the agent.
+ * Also returns the names that it has met in place of addresses.
+ */
 function addressAnswers(
-  instances: readonly Instance[],
-  { name, type, config }: ServiceQuestion,
+  nodes: readonly CheckServiceNode[],
+  question: ServiceQuestion,
   ttlS: number,
   max: number,
-): Reply {
+): { readonly addresses: Reply; readonly names: readonly string[] } {
+  const { name, type, config } = question;
+  const names: string[] = [];
   const seen = new Set<string>();
   const answers: Answer[] = [];
-  for (const { host } of instances) {
+  for (const node of nodes) {
+    const { host } = instanceOf(node, question);
+    if (host.kind === "name") names.push(host.text);
     if (host.kind !== "ip" || !matchesType(host.ip, type)) continue;
     const key = hexOf(host.ip);
     if (seen.has(key)) continue;
@@ -247,22 +253,23 @@ function addressAnswers(
     if (answers.length === max) break;
   }
   const answerMax = config.dns.aRecordLimit || Number.POSITIVE_INFINITY;
-  return reply({ answers, order: "random", answerMax, usesUdpAnswerLimit: true });
+  const addresses = reply({ answers, order: "random", answerMax, usesUdpAnswerLimit: true });
+  return { addresses, names };
 }
 
-/** Selects one instance whose address is a name, because a name can have only one CNAME. */
+/** Selects one of the valid names, because a name can have only one CNAME. */
 async function cnameAnswers(
-  instances: readonly Instance[],
+  names: readonly string[],
   question: ServiceQuestion,
   ttlS: number,
   resolveName: ResolveName,
   randomInt: RandomInt,
 ): Promise<Answer[]> {
-  const order = Uint32Array.from(instances.keys());
+  const order = Uint32Array.from(names.keys());
   let canonical: Name | undefined;
   for (let i = 0; i < order.length && canonical === undefined; i++) {
-    const instance = instances[shuffleStep(order, i, randomInt)];
-    canonical = instance && nameOfHost(instance.host);
+    const text = names[shuffleStep(order, i, randomInt)];
+    canonical = text === undefined ? undefined : encodeName(text);
   }
   if (canonical === undefined) return [];
   const cname: ResourceRecord = { name: question.name, type: "CNAME", ttlS, data: canonical };

@@ -1,10 +1,5 @@
-/**
- * TLS clients and servers. Uses the system's certificate authorities, which Node does not read, and
- * Go's error texts.
- */
+/** TLS clients and servers, with the system's certificate authorities and Go's error texts. */
 import type { X509Certificate } from "node:crypto";
-import { promises as fs } from "node:fs";
-import { delimiter, join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { ConnectionOptions, PeerCertificate, SecureContext, TLSSocket } from "node:tls";
 import { messageOf, RollcallError } from "../../errors/index.ts";
@@ -12,7 +7,7 @@ import { errnoOf, errnoText } from "../go-errors.ts";
 import { pause } from "../timers.ts";
 import { hasFinalHello, withHandshakeLimits } from "./handshake-limits.ts";
 import { nameMismatch } from "./certificate-names.ts";
-import { askSystem, hasCertificateStore, storedAuthorities } from "./certificate-store.ts";
+import { askSystem } from "./certificate-store.ts";
 import { nodeClock } from "./clock.ts";
 import { onTlsError, verificationErrorOf } from "./internals.ts";
 import {
@@ -23,6 +18,7 @@ import {
   normalizePrivateKey,
 } from "./pem.ts";
 import { RecordLimit } from "./record-limit.ts";
+import { hasTrustFiles, systemAuthorities, usesStore } from "./system-authorities.ts";
 import { SystemVerdicts } from "./system-verdicts.ts";
 import type { AcceptedTls, TlsContext, TlsOptions, TlsServerOptions } from "../platform.ts";
 
@@ -334,13 +330,6 @@ function withIssuer(cert: string, ca = ""): string {
   return issuer === undefined ? leaf : `${leaf}\n${issuer}\n`;
 }
 
-async function systemAuthorities(): Promise<string[]> {
-  // Most certificates are in several files. In one text, an invalid one would hide all later ones.
-  const blocks = new Set((await readSystemAuthorities()).flatMap(authorityBlocks));
-  // Like Go, skip OpenSSL's own labels, under which some systems list CAs for other purposes.
-  return [...blocks].flatMap(certificateBlocks);
-}
-
 /** The one limit for the records of all connections, which share the event loop. */
 const recordLimit = new RecordLimit();
 
@@ -467,49 +456,3 @@ function clientCertificateError(
   if (error === undefined) return undefined;
   return NOT_VERIFIED + (TLS_TEXTS[errnoOf(error) ?? ""] ?? `x509: ${messageOf(error)}`);
 }
-
-/** Locations of the bundle in Linux distributions. */
-const BUNDLES = [
-  "/etc/ssl/certs/ca-certificates.crt",
-  "/etc/pki/tls/certs/ca-bundle.crt",
-  "/etc/ssl/ca-bundle.pem",
-  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-  "/etc/ssl/cert.pem",
-];
-const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
-/**
- * The number of certificate files that are read at the same time. A directory has hundreds. One at
- * a time would delay the first handshake of a busy agent, and all at once need many descriptors.
- */
-const BATCH_FILES = 32;
-
-const hasTrustFiles = (): boolean =>
-  Boolean(process.env["SSL_CERT_FILE"] || process.env["SSL_CERT_DIR"]);
-
-const usesStore = (): boolean => hasCertificateStore() && !hasTrustFiles();
-
-/**
- * Reads the authorities of the system where Go looks for them. `SSL_CERT_FILE` and `SSL_CERT_DIR`
- * replace the default files. On Windows and macOS, either one replaces the system's store.
- */
-async function readSystemAuthorities(): Promise<readonly string[]> {
-  const { SSL_CERT_FILE: file = "", SSL_CERT_DIR: directories = "" } = process.env;
-  if (usesStore()) return storedAuthorities();
-
-  // On Windows, every user could create the Unix directories, and so add an authority.
-  const [bundles, folders] = hasCertificateStore() ? [[], []] : [BUNDLES, DIRECTORIES];
-
-  let bundle = "";
-  for (const path of file === "" ? bundles : [file]) bundle ||= await readText(path);
-  const texts = [bundle];
-  for (const directory of directories === "" ? folders : directories.split(delimiter)) {
-    const names = await fs.readdir(directory).catch(() => []);
-    while (names.length > 0) {
-      const batch = names.splice(0, BATCH_FILES).map((name) => readText(join(directory, name)));
-      texts.push(...(await Promise.all(batch)));
-    }
-  }
-  return texts;
-}
-
-const readText = (path: string): Promise<string> => fs.readFile(path, "utf8").catch(() => "");

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { pem } from "../../tls/testkit.ts";
 import { askSystem, type ServerChain } from "./certificate-store.ts";
 import { useStore } from "./certificate-store.testkit.ts";
@@ -96,5 +96,16 @@ describe.each(["win32", "darwin"] as const)("on %s", (os) => {
   ])("a tool that ends with %j gives no verdict", async (error, message) => {
     useStore(os, () => ({ stdout: "trusted\r\n", error }));
     await expect(askAll([SHORT])).rejects.toThrow(message);
+  });
+
+  test("a tool that hangs gives no verdict", async () => {
+    const timer = new AbortController();
+    useStore(os, () => {
+      timer.abort();
+      return new Promise(() => {});
+    });
+    const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(timer.signal);
+    await expect(askAll([SHORT])).rejects.toThrow("timed out");
+    expect(timeout).toHaveBeenCalledWith(60_000);
   });
 });

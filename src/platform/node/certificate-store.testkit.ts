@@ -11,6 +11,7 @@ interface ToolResult {
 }
 
 type Tool = (args: string[], input: string) => ToolResult | Promise<ToolResult>;
+type Options = { readonly signal?: AbortSignal };
 type Done = (error: object | null, stdout: string, stderr: string) => void;
 
 /**
@@ -25,7 +26,8 @@ export function useStore(
   authorities: readonly string[] = [],
 ): Mock<Tool> {
   const tool = vi.fn(verifier);
-  function execFile(_program: string, args: string[], _options: object, done: Done): object {
+  function execFile(_program: string, args: string[], { signal }: Options, done: Done): object {
+    signal?.addEventListener("abort", () => done({ code: "ABORT_ERR" }, "", ""));
     const stdin = Object.assign(new PassThrough(), { unref() {} });
     void text(stdin)
       .then((input) => tool(args, input))

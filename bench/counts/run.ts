@@ -18,7 +18,12 @@ import { AgentPair, send } from "./agent-pair.ts";
 import { median } from "../harness/statistics.ts";
 
 const STORED = join(import.meta.dirname, "stored.json");
-const WARM_UP_COUNT = 4;
+/**
+ * The agents generate the code of a codec at its 100th call. With fewer repetitions, that work
+ * would be part of some samples, and chance would decide whether it reaches the median.
+ */
+const WARM_UP_COUNT = 100;
+const TICKED_WARM_UP_COUNT = 4;
 const SAMPLE_COUNT = 9;
 /** Five seconds, in which the agents elect a leader, join, and finish their deferred work. */
 const SETTLE_TICKS = 100;
@@ -49,8 +54,9 @@ function operationsOf({ server, client }: AgentPair): Record<string, Operation> 
 async function measure(probes: Probes, operation: Operation) {
   let runCount = 0;
   const run = () => operation(runCount++);
-  for (let i = 0; i < WARM_UP_COUNT; i++) {
-    await probes.tick();
+  for (let left = WARM_UP_COUNT; left > 0; left--) {
+    // Ticks are slow, so only the last repetitions have them.
+    if (left <= TICKED_WARM_UP_COUNT) await probes.tick();
     await run();
   }
 

@@ -187,6 +187,18 @@ test("an address query reads only the sample of a huge service", { tags: "ci" },
   expect(read.size).toBe(16_384);
 });
 
+test("only the first query for a missing type reads the instances", { tags: "ci" }, async () => {
+  const { sendQuery, read } = await setUpHugeService();
+  const first = await sendQuery("web.service.consul", "AAAA");
+  expect(first).toMatchObject({ rcode: "NOERROR", authority: [expect.stringContaining("SOA")] });
+  expect(read.size).toBe(20_000);
+
+  read.clear();
+  expect(await sendQuery("web.service.consul", "AAAA")).toEqual(first);
+  expect(read.size).toBe(0);
+  expect((await sendQuery("web.service.consul", "A")).answer).toHaveLength(3);
+});
+
 test.each(["A", "SRV"])(
   "returns a random selection of all instances of a huge service: %s",
   { tags: "ci" },

@@ -97,7 +97,7 @@ export async function serviceReply(
   if (question.type === RECORD_TYPES.SRV.code) {
     const reusable =
       (question.isRepeated === true || nodes.length <= question.answerMax) &&
-      !matching.some((node) => needsNameResolution(instanceOf(node, question), question.zone));
+      !nodes.some((node) => needsNameResolution(instanceOf(node, question), question.zone));
     // A reply that is used only once has no more answers than needed to detect truncation.
     const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
     const targets = srvTargets(inOrder, question, reusable ? ANSWERS_MAX : question.answerMax + 1);
@@ -114,7 +114,7 @@ export async function serviceReply(
 }
 
 function noData({ zone }: ServiceQuestion): BuiltReply {
-  return { reply: negativeReply("NOERROR", zone), reusable: false };
+  return { reply: negativeReply("NOERROR", zone), reusable: true };
 }
 
 /**
@@ -229,8 +229,8 @@ async function resolveAddresses(
 }
 
 /**
- * Reads instances until it has `max` addresses, so that a huge service doesn't block the agent.
- * Also returns the names that it has met in place of addresses.
+ * Reads instances only until it has `max` addresses. Also returns the names that it has met in
+ * place of addresses.
  */
 function addressAnswers(
   nodes: readonly CheckServiceNode[],

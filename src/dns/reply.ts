@@ -107,8 +107,9 @@ export function negativeReply(rcode: "NXDOMAIN" | "NOERROR", zone: Zone): Reply 
   return reply({ rcode, authority: [zone.soa] });
 }
 
-export function isNegative({ answers, authority, additional }: Reply, { soa }: Zone): boolean {
-  return answers.length + additional.length === 0 && authority.length === 1 && authority[0] === soa;
+export function isNegative({ answers, authority, additional }: Reply): boolean {
+  const hasOnlySoa = authority.length === 1 && authority[0]?.type === "SOA";
+  return answers.length + additional.length === 0 && hasOnlySoa;
 }
 
 function startOfAuthority(config: RuntimeConfig, domain: Name, serial: number): RecordOf<"SOA"> {

@@ -201,6 +201,12 @@ function soaPointers(question: Name, { soa }: Zone): string {
   return pointers;
 }
 
+/**
+ * A reply without answers is only noted as "no-data", because its SOA record changes each second. A
+ * question whose reply could not be reused has the entry undefined.
+ */
+type CacheEntry = CompiledReply | "no-data" | undefined;
+
 export class Resolver {
   readonly #delegate: Delegate;
   readonly #clock: Clock;
@@ -213,10 +219,9 @@ export class Resolver {
   readonly #datacenters: KnownDatacenters;
   /**
    * The compiled replies, by the catalog result from which they were built, and then by the
-   * question's `cacheKey`. They are valid for the settings in `#cacheSettings`. A question whose
-   * reply could not be reused has the value undefined.
+   * question's `cacheKey`. They are valid for the settings in `#cacheSettings`.
    */
-  #cache = new WeakMap<object, Map<string, CompiledReply | undefined>>();
+  #cache = new WeakMap<object, Map<string, CacheEntry>>();
   /** Approximate memory of all replies that were added to `#cache`. */
   #cachedBytes = 0;
   readonly #cacheBytes: number;
@@ -281,6 +286,7 @@ export class Resolver {
     const { value } = result;
     const cached = value === undefined ? undefined : this.#cache.get(value);
     const known = cached?.get(question.cacheKey);
+    if (known === "no-data") return this.#compileNegative("NOERROR", question, settings);
     if (known !== undefined) return known;
 
     const built = await this.#build(question, result, settings, {
@@ -290,23 +296,25 @@ export class Resolver {
       isRepeated: cached?.has(question.cacheKey) === true,
     });
     if (built.reply === RECURSION_FAILED) return "recurse";
-    if (isNegative(built.reply, this.#currentZone(settings, question.domain).zone)) {
+    const isCached = value !== undefined && this.#cacheSettings === settings;
+    if (isNegative(built.reply)) {
       const rcode = built.reply.rcode === "NXDOMAIN" ? "NXDOMAIN" : "NOERROR";
+      if (isCached && built.reusable && rcode === "NOERROR") {
+        this.#addToCache(value, question.cacheKey, "no-data");
+      }
       return this.#compileNegative(rcode, question, settings);
     }
 
     const compiled = compileReply(built.reply, compressTo(question, settings));
-    if (value !== undefined && this.#cacheSettings === settings) {
-      this.#addToCache(value, question.cacheKey, built.reusable ? compiled : undefined);
-    }
+    if (isCached) this.#addToCache(value, question.cacheKey, built.reusable ? compiled : undefined);
     return compiled;
   }
 
-  #addToCache(value: object, cacheKey: string, compiled: CompiledReply | undefined): void {
-    const replies = this.#cache.get(value) ?? new Map<string, CompiledReply | undefined>();
-    if (compiled === undefined && replies.has(cacheKey)) return;
-    this.#cache.set(value, replies.set(cacheKey, compiled));
-    this.#cachedBytes += ENTRY_BYTES + (compiled === undefined ? 0 : memoryOf(compiled));
+  #addToCache(value: object, cacheKey: string, entry: CacheEntry): void {
+    const replies = this.#cache.get(value) ?? new Map<string, CacheEntry>();
+    if (entry === undefined && replies.has(cacheKey)) return;
+    this.#cache.set(value, replies.set(cacheKey, entry));
+    this.#cachedBytes += ENTRY_BYTES + (typeof entry === "object" ? memoryOf(entry) : 0);
   }
 
   #clearCache(): void {

@@ -25,6 +25,8 @@ const startTimer = (run, delayMs = 1, ...args) => {
 };
 
 Object.assign(globalThis, { setTimeout: startTimer, clearTimeout: timers.delete.bind(timers) });
+// The only interval renews the lock of the data directory, which belongs to no operation.
+Object.assign(globalThis, { setInterval: () => ({ unref() {} }) });
 // The fraction makes V8 allocate each time as it does with the real clock.
 Object.assign(process, {
   hrtime: () => [1000 + Math.floor(nowMs / 1000), (nowMs % 1000) * 1e6 + 5e5],

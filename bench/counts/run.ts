@@ -19,10 +19,10 @@ import { median } from "../harness/statistics.ts";
 
 const STORED = join(import.meta.dirname, "stored.json");
 /**
- * The agents generate the code of a codec at its 100th call. With fewer repetitions, that work
- * would be part of some samples, and chance would decide whether it reaches the median.
+ * More than `INTERPRETED_CALLS`, after which the agents generate the code of a codec. Otherwise
+ * that work would be part of some samples, and chance would decide whether it reaches the median.
  */
-const WARM_UP_COUNT = 100;
+const WARM_UP_COUNT = 110;
 const TICKED_WARM_UP_COUNT = 4;
 const SAMPLE_COUNT = 9;
 /** Five seconds, in which the agents elect a leader, join, and finish their deferred work. */

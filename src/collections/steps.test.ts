@@ -1,6 +1,13 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { filterInSteps, ITEMS_PER_STEP, mapInSteps, runSteps, sortInSteps } from "./steps.ts";
+import {
+  filterInSteps,
+  ITEMS_PER_STEP,
+  mapInSteps,
+  runSteps,
+  someInSteps,
+  sortInSteps,
+} from "./steps.ts";
 
 const lists = fc.array(fc.nat(20), { maxLength: 300, size: "max" });
 
@@ -13,6 +20,7 @@ test("returns the same as the methods of arrays", () => {
 
       expect(runSteps(mapInSteps(numbers, (value, at) => ({ value, at })))).toEqual(items);
       expect(runSteps(filterInSteps(numbers, isSmall))).toEqual(numbers.filter(isSmall));
+      expect(runSteps(someInSteps(numbers, (value) => value === 7))).toBe(numbers.includes(7));
       expect(runSteps(sortInSteps(items, compare))).toEqual(items.toSorted(compare));
     }),
   );

@@ -37,6 +37,15 @@ export function* forEachInSteps<T>(
   }
 }
 
+/** Returns the same as `items.some(isLast)`. */
+export function* someInSteps<T>(items: readonly T[], isLast: (item: T) => boolean): Steps<boolean> {
+  for (let count = 0; count < items.length;) {
+    if (isLast(items[count] as T)) return true;
+    if (++count % ITEMS_PER_STEP === 0) yield;
+  }
+  return false;
+}
+
 /** Returns the same as `Array.from(items, convert)`. */
 export function* mapInSteps<T, U>(
   items: Iterable<T>,

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, test, vi } from "vitest";
 import { RollcallError } from "../errors/index.ts";
 import { testMemory } from "../limits/testkit.ts";
@@ -7,7 +8,10 @@ import { DEFAULT_QUERY } from "../rpc/index.ts";
 import { createHandler } from "./handler.ts";
 import { FakeCatalog, query, showMessage, testConfig, testRecursors } from "./testkit.ts";
 
-function setUp(serviceTtlS: Readonly<Record<string, number>> = {}) {
+function setUp(
+  serviceTtlS: Readonly<Record<string, number>> = {},
+  waitForStart?: () => Promise<void>,
+) {
   const platform = simPlatform({ seed: "query" });
   const { clock, random } = platform;
   const delegate = new FakeCatalog(
@@ -32,6 +36,7 @@ function setUp(serviceTtlS: Readonly<Record<string, number>> = {}) {
     random,
     logger: noLogger,
     recursors: testRecursors(platform),
+    waitForStart,
   });
   const sendQuery = async (name: string, type: string, edns?: number) => {
     const options = edns === undefined ? {} : { edns };
@@ -157,7 +162,8 @@ test("returns NXDOMAIN without results, and SERVFAIL after an error", async () =
 
 /** Serves 20,000 instances, and notes the position of each one that is read. */
 async function setUpHugeService() {
-  const { sendQuery, delegate } = setUp();
+  const pause = vi.fn(() => setImmediate());
+  const { sendQuery, delegate } = setUp({}, pause);
   const { value, meta } = await delegate.call("Health.ServiceNodes", {
     ...DEFAULT_QUERY,
     ServiceName: "web",
@@ -178,8 +184,32 @@ async function setUpHugeService() {
     };
   });
   vi.spyOn(delegate, "call").mockResolvedValue({ value: { Nodes }, meta });
-  return { sendQuery, read };
+  return { sendQuery, read, pause };
 }
+
+test.each([
+  ["A", 3],
+  ["AAAA", 0],
+  ["SRV", 3],
+])(
+  "%s queries share one scan of a huge service, in portions",
+  { tags: "ci" },
+  async (type, count) => {
+    const countPauses = async (queryCount: number): Promise<number> => {
+      const { sendQuery, pause } = await setUpHugeService();
+      const send = () => sendQuery("web.service.consul", type);
+      // The first SRV query reads only the instances that it needs.
+      if (type === "SRV") await send();
+      for (const { answer = [] } of await Promise.all(Array.from({ length: queryCount }, send))) {
+        expect(answer).toHaveLength(count);
+      }
+      return pause.mock.calls.length;
+    };
+    const alone = await countPauses(1);
+    expect(alone).toBeGreaterThan(40);
+    expect(await countPauses(10)).toBe(alone);
+  },
+);
 
 test("an address query reads only the sample of a huge service", { tags: "ci" }, async () => {
   const { sendQuery, read } = await setUpHugeService();

@@ -7,6 +7,7 @@
  * question and the configuration, and can be cached. The first SRV query of a large service gets a
  * reply of its own, because encoding all instances is wasted if they change before the next one.
  */
+import { filterInSteps, runSteps, someInSteps, type Steps } from "../collections/index.ts";
 import { parseDuration, parseIp, SECOND } from "../encoding/go/index.ts";
 import { portNamed, WEIGHT_MAX, type CheckServiceNode } from "../model/index.ts";
 import type { PreparedQueryResult } from "../rpc/index.ts";
@@ -21,6 +22,7 @@ import {
   type AddressContext,
   type Host,
 } from "./choose-address.ts";
+import type { LongScans } from "./long-scans.ts";
 import { metaRecords } from "./lookup-node.ts";
 import type { Node } from "../model/index.ts";
 import { encodeName, sameName, textOf, type Name } from "./names.ts";
@@ -79,38 +81,70 @@ interface Instance {
   readonly isUntranslated: boolean;
 }
 
+/** What a lookup needs from its resolver. */
+export interface LookupContext {
+  readonly resolveName: ResolveName;
+  readonly randomInt: RandomInt;
+  readonly scans: LongScans;
+}
+
+/** What the instances contribute to a reply. */
+type Found =
+  | { readonly kind: "none" }
+  | { readonly kind: "srv"; readonly targets: readonly SrvTarget[]; readonly reusable: boolean }
+  | { readonly kind: "hosts"; readonly addresses: Reply; readonly names: readonly string[] };
+
 export async function serviceReply(
   all: readonly CheckServiceNode[],
   question: ServiceQuestion,
-  resolveName: ResolveName,
-  randomInt: RandomInt,
+  { resolveName, randomInt, scans }: LookupContext,
 ): Promise<BuiltReply> {
-  const { port } = question;
-  const matching =
-    port === undefined ? all : all.filter(({ Service }) => portNamed(Service, port) !== undefined);
-  const isSampled = matching.length > ANSWERS_MAX && question.isSorted !== true;
-  const nodes = isSampled ? shuffled(matching, randomInt) : matching;
-  if (nodes.length === 0) {
+  const ttlS = question.ttlS ?? serviceTtlS(question);
+  const scanned = scans.run(all, scanInstances(all, question, ttlS, randomInt));
+  const found = scanned instanceof Promise ? await scanned : scanned;
+  if (found.kind === "none") {
     return { reply: negativeReply("NXDOMAIN", question.zone), reusable: false };
   }
-  const ttlS = question.ttlS ?? serviceTtlS(question);
-  if (question.type === RECORD_TYPES.SRV.code) {
-    const reusable =
-      (question.isRepeated === true || nodes.length <= question.answerMax) &&
-      !nodes.some((node) => needsNameResolution(instanceOf(node, question), question.zone));
-    // A reply that is used only once has no more answers than needed to detect truncation.
-    const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
-    const targets = srvTargets(inOrder, question, reusable ? ANSWERS_MAX : question.answerMax + 1);
+  if (found.kind === "srv") {
+    const { targets, reusable } = found;
     if (targets.length === 0) return noData(question);
     const answers = await srvAnswers(targets, question, ttlS, resolveName);
     const order = reusable ? "random" : "fixed";
     return { reply: reply({ answers, order, usesUdpAnswerLimit: true }), reusable };
   }
-  const { addresses, names } = addressAnswers(nodes, question, ttlS, ANSWERS_MAX);
-  if (addresses.answers.length > 0) return { reply: addresses, reusable: true };
-  const answers = await cnameAnswers(names, question, ttlS, resolveName, randomInt);
+  if (found.addresses.answers.length > 0) return { reply: found.addresses, reusable: true };
+  const answers = await cnameAnswers(found.names, question, ttlS, resolveName, randomInt);
   if (answers.length === 0) return noData(question);
   return { reply: reply({ answers, usesUdpAnswerLimit: true }), reusable: false };
+}
+
+function* scanInstances(
+  all: readonly CheckServiceNode[],
+  question: ServiceQuestion,
+  ttlS: number,
+  randomInt: RandomInt,
+): Steps<Found> {
+  const { port, zone, answerMax } = question;
+  const matching =
+    port === undefined
+      ? all
+      : yield* filterInSteps(all, ({ Service }) => portNamed(Service, port) !== undefined);
+  if (matching.length === 0) return { kind: "none" };
+  const isSampled = matching.length > ANSWERS_MAX && question.isSorted !== true;
+  const nodes = isSampled ? shuffled(matching, randomInt) : matching;
+  if (question.type !== RECORD_TYPES.SRV.code) {
+    return { kind: "hosts", ...(yield* addressAnswers(nodes, question, ttlS, ANSWERS_MAX)) };
+  }
+
+  const hasName = (node: CheckServiceNode): boolean =>
+    needsNameResolution(instanceOf(node, question), zone);
+  const reusable =
+    (question.isRepeated === true || nodes.length <= answerMax) &&
+    !(yield* someInSteps(nodes, hasName));
+  // A reply that is used only once has no more answers than needed to detect truncation.
+  const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
+  const targets = yield* srvTargets(inOrder, question, reusable ? ANSWERS_MAX : answerMax + 1);
+  return { kind: "srv", targets, reusable };
 }
 
 function noData({ zone }: ServiceQuestion): BuiltReply {
@@ -142,7 +176,7 @@ export function addressesReply(
   nodes: readonly CheckServiceNode[],
   question: ServiceQuestion,
 ): Reply {
-  return addressAnswers(nodes, question, serviceTtlS(question), Infinity).addresses;
+  return runSteps(addressAnswers(nodes, question, serviceTtlS(question), Infinity)).addresses;
 }
 
 /**
@@ -152,14 +186,13 @@ export function addressesReply(
 export async function queryReply(
   result: PreparedQueryResult,
   question: Omit<ServiceQuestion, "service" | "datacenter">,
-  resolveName: ResolveName,
-  randomInt: RandomInt,
+  context: LookupContext,
 ): Promise<Reply> {
   const { Service: service, Datacenter: datacenter, DNS } = result;
   const ttlNs = DNS.TTL === "" ? undefined : parseDuration(DNS.TTL);
   const ttl = ttlNs === undefined ? {} : { ttlS: Math.max(0, Math.floor(ttlNs / SECOND)) };
   const asService = { ...question, service, datacenter, isSorted: true, ...ttl };
-  const { reply } = await serviceReply(result.Nodes, asService, resolveName, randomInt);
+  const { reply } = await serviceReply(result.Nodes, asService, context);
   return { ...reply, order: "fixed" };
 }
 
@@ -232,26 +265,25 @@ async function resolveAddresses(
  * Reads instances only until it has `max` addresses. Also returns the names that it has met in
  * place of addresses.
  */
-function addressAnswers(
+function* addressAnswers(
   nodes: readonly CheckServiceNode[],
   question: ServiceQuestion,
   ttlS: number,
   max: number,
-): { readonly addresses: Reply; readonly names: readonly string[] } {
+): Steps<{ readonly addresses: Reply; readonly names: readonly string[] }> {
   const { name, type, config } = question;
   const names: string[] = [];
   const seen = new Set<string>();
   const answers: Answer[] = [];
-  for (const node of nodes) {
+  yield* someInSteps(nodes, (node) => {
     const { host } = instanceOf(node, question);
     if (host.kind === "name") names.push(host.text);
-    if (host.kind !== "ip" || !matchesType(host.ip, type)) continue;
+    if (host.kind !== "ip" || !matchesType(host.ip, type)) return false;
     const key = hexOf(host.ip);
-    if (seen.has(key)) continue;
+    if (seen.has(key)) return false;
     seen.add(key);
-    answers.push(toAnswer(addressRecord(name, host.ip, ttlS)));
-    if (answers.length === max) break;
-  }
+    return answers.push(toAnswer(addressRecord(name, host.ip, ttlS))) === max;
+  });
   const answerMax = config.dns.aRecordLimit || Number.POSITIVE_INFINITY;
   const addresses = reply({ answers, order: "random", answerMax, usesUdpAnswerLimit: true });
   return { addresses, names };
@@ -293,16 +325,16 @@ interface SrvTarget {
  * Returns at most `max` targets for SRV records. It omits repeated targets, and instances without a
  * valid name.
  */
-function srvTargets(
+function* srvTargets(
   nodes: readonly CheckServiceNode[],
   question: ServiceQuestion,
   max: number,
-): SrvTarget[] {
+): Steps<SrvTarget[]> {
   const { config, zone } = question;
   const datacenter = question.datacenter || config.datacenter;
   const seen = new Set<string>();
   const targets: SrvTarget[] = [];
-  for (const node of nodes) {
+  yield* someInSteps(nodes, (node) => {
     const instance = instanceOf(node, question);
     const { host, source, isUntranslated } = instance;
     const { Node: nodeLabel, PeerName } = node.Node;
@@ -318,14 +350,13 @@ function srvTargets(
         : subdomainOf(zone.domain, hexOf(host.ip), "addr", ...(PeerName ? [] : [datacenter]));
     const isNode = host.kind === "ip" && source === "node" && isUntranslated;
     const name = isNode ? (nodeName ?? ownName) : ownName;
-    if (name === undefined) continue;
+    if (name === undefined) return false;
     const port = servicePort(node, question, question.port);
     const key = `${node.Node.Node} ${textOf(name)} ${port}`;
-    if (seen.has(key)) continue;
+    if (seen.has(key)) return false;
     seen.add(key);
-    targets.push({ instance, name, port, nodeName });
-    if (targets.length === max) break;
-  }
+    return targets.push({ instance, name, port, nodeName }) === max;
+  });
   return targets;
 }
 

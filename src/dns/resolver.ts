@@ -32,9 +32,10 @@ import {
 } from "./catalog-reads.ts";
 import { compileReply, type CompiledReply } from "./compile.ts";
 import { KnownDatacenters } from "./known-datacenters.ts";
+import { LongScans } from "./long-scans.ts";
 import { nodeReply } from "./lookup-node.ts";
 import { ReverseLookup } from "./lookup-reverse.ts";
-import { queryReply, serviceReply, virtualIpReply } from "./lookup-service.ts";
+import { queryReply, serviceReply, virtualIpReply, type LookupContext } from "./lookup-service.ts";
 import { zoneReply } from "./lookup-zone.ts";
 import type { Question } from "./message-decode.ts";
 import { findSharedSuffix, isWithin, labelsOf, type Name } from "./names.ts";
@@ -107,7 +108,7 @@ export interface ResolverOptions {
   readonly recursors: Pick<Recursors, "addressesOf">;
   /** Receives errors that only make a reply incomplete. */
   readonly report: (error: unknown) => void;
-  /** Delays each further name that a query resolves. Default: no delay. */
+  /** Delays each further name or portion of instances that a query reads. Default: no delay. */
   readonly waitForStart?: ((client: string) => Promise<void>) | undefined;
 }
 /** A compiled reply, or "recurse" if the catalog has no answer but a recursor may have one. */
@@ -214,6 +215,7 @@ export class Resolver {
   readonly #recursors: Pick<Recursors, "addressesOf">;
   readonly #report: (error: unknown) => void;
   readonly #waitForStart: ResolverOptions["waitForStart"];
+  readonly #scans: LongScans;
   readonly #memory: MemoryBudget;
   readonly #reverse = new ReverseLookup();
   readonly #datacenters: KnownDatacenters;
@@ -253,6 +255,7 @@ export class Resolver {
     this.#recursors = recursors;
     this.#report = report;
     this.#waitForStart = waitForStart;
+    this.#scans = new LongScans(() => waitForStart?.("large services"));
     this.#datacenters = new KnownDatacenters({ delegate, clock, report });
   }
 
@@ -284,10 +287,18 @@ export class Resolver {
       return this.#compileNegative("NXDOMAIN", question, settings);
     }
     const { value } = result;
-    const cached = value === undefined ? undefined : this.#cache.get(value);
-    const known = cached?.get(question.cacheKey);
-    if (known === "no-data") return this.#compileNegative("NOERROR", question, settings);
-    if (known !== undefined) return known;
+    const instances = result.kind === "service" ? result.value?.Nodes : undefined;
+    let cached: ReadonlyMap<string, CacheEntry> | undefined;
+    for (;;) {
+      // The settings can change while a query waits.
+      cached = value && this.#cacheSettings === settings ? this.#cache.get(value) : undefined;
+      const known = cached?.get(question.cacheKey);
+      if (known === "no-data") return this.#compileNegative("NOERROR", question, settings);
+      if (known !== undefined) return known;
+      const scan = instances && this.#scans.endOf(instances);
+      if (scan === undefined) break;
+      await scan;
+    }
 
     const built = await this.#build(question, result, settings, {
       delegate,
@@ -454,7 +465,7 @@ export class Resolver {
         const { service, port, datacenter } = lookup;
         const asked = { name, type, service, port, datacenter };
         const question = { ...asked, zone, config, resolvedRecordsMax, answerMax, isRepeated };
-        return serviceReply(nodes, question, resolveName, this.#randomInt);
+        return serviceReply(nodes, question, this.#lookupContext(resolveName));
       }
       case "virtual": {
         const address = result.kind === "virtual" ? result.address : "";
@@ -472,7 +483,7 @@ export class Resolver {
         // A prepared query runs for each question, because its result can differ.
         const { port } = lookup;
         const question = { zone, config, name, type, port, resolvedRecordsMax, answerMax };
-        return uncached(await queryReply(found, question, resolveName, this.#randomInt));
+        return uncached(await queryReply(found, question, this.#lookupContext(resolveName)));
       }
       case "address":
         return uncached(addressReply(lookup.address, parsed, config));
@@ -509,6 +520,10 @@ export class Resolver {
       default:
         return unreachable(lookup);
     }
+  }
+
+  #lookupContext(resolveName: ResolveName): LookupContext {
+    return { resolveName, randomInt: this.#randomInt, scans: this.#scans };
   }
 
   /** Returns the instances of the `consul` service, or none if the catalog cannot be read. */

@@ -187,29 +187,18 @@ async function setUpHugeService() {
   return { sendQuery, read, pause };
 }
 
+// The first portion has 4,096 items, and each further one 256. A shuffle takes 20,000.
 test.each([
-  ["A", 3],
-  ["AAAA", 0],
-  ["SRV", 3],
-])(
-  "%s queries share one scan of a huge service, in portions",
-  { tags: "ci" },
-  async (type, count) => {
-    const countPauses = async (queryCount: number): Promise<number> => {
-      const { sendQuery, pause } = await setUpHugeService();
-      const send = () => sendQuery("web.service.consul", type);
-      // The first SRV query reads only the instances that it needs.
-      if (type === "SRV") await send();
-      for (const { answer = [] } of await Promise.all(Array.from({ length: queryCount }, send))) {
-        expect(answer).toHaveLength(count);
-      }
-      return pause.mock.calls.length;
-    };
-    const alone = await countPauses(1);
-    expect(alone).toBeGreaterThan(40);
-    expect(await countPauses(10)).toBe(alone);
-  },
-);
+  ["web.service.consul", "A", 3, 20_000 + 16_384],
+  ["web.service.consul", "AAAA", 0, 2 * 20_000],
+  ["web.service.consul", "SRV", 3, 3 * 20_000 + 16_384 - 4096],
+  ["web.service.grpc.port.consul", "A", 0, 20_000],
+])("%s %s: queries share a scan in portions", { tags: "ci" }, async (name, type, count, items) => {
+  const { sendQuery, pause } = await setUpHugeService();
+  const replies = await Promise.all(Array.from({ length: 10 }, () => sendQuery(name, type)));
+  for (const { answer = [] } of replies) expect(answer).toHaveLength(count);
+  expect(Math.abs(pause.mock.calls.length - (items - 4096) / 256)).toBeLessThan(6);
+});
 
 test("an address query reads only the sample of a huge service", { tags: "ci" }, async () => {
   const { sendQuery, read } = await setUpHugeService();

@@ -39,7 +39,7 @@ import {
   type ResolveName,
   type Zone,
 } from "./reply.ts";
-import { shuffled, shuffleStep, type RandomInt } from "./shuffle.ts";
+import { shuffledInSteps, shuffleStep, type RandomInt } from "./shuffle.ts";
 
 const SRV_PRIORITY = 1;
 const MESSAGE_MAX_BYTES = 65_535;
@@ -103,7 +103,7 @@ export async function serviceReply(
   const scanned = scans.run(all, scanInstances(all, question, ttlS, randomInt));
   const found = scanned instanceof Promise ? await scanned : scanned;
   if (found.kind === "none") {
-    return { reply: negativeReply("NXDOMAIN", question.zone), reusable: false };
+    return { reply: negativeReply("NXDOMAIN", question.zone), reusable: true };
   }
   if (found.kind === "srv") {
     const { targets, reusable } = found;
@@ -131,7 +131,7 @@ function* scanInstances(
       : yield* filterInSteps(all, ({ Service }) => portNamed(Service, port) !== undefined);
   if (matching.length === 0) return { kind: "none" };
   const isSampled = matching.length > ANSWERS_MAX && question.isSorted !== true;
-  const nodes = isSampled ? shuffled(matching, randomInt) : matching;
+  const nodes = isSampled ? yield* shuffledInSteps(matching, randomInt) : matching;
   if (question.type !== RECORD_TYPES.SRV.code) {
     return { kind: "hosts", ...(yield* addressAnswers(nodes, question, ttlS, ANSWERS_MAX)) };
   }
@@ -142,7 +142,8 @@ function* scanInstances(
     (question.isRepeated === true || nodes.length <= answerMax) &&
     !(yield* someInSteps(nodes, hasName));
   // A reply that is used only once has no more answers than needed to detect truncation.
-  const inOrder = reusable || question.isSorted === true ? nodes : shuffled(nodes, randomInt);
+  const keepsOrder = reusable || isSampled || question.isSorted === true;
+  const inOrder = keepsOrder ? nodes : yield* shuffledInSteps(nodes, randomInt);
   const targets = yield* srvTargets(inOrder, question, reusable ? ANSWERS_MAX : answerMax + 1);
   return { kind: "srv", targets, reusable };
 }

@@ -10,6 +10,7 @@
  *
  * Responses are not cached.
  */
+import { runSteps } from "../collections/index.ts";
 import { RollcallError } from "../errors/index.ts";
 import {
   deadlineSignal,
@@ -31,7 +32,7 @@ import { encodeQuestion } from "./message-encode.ts";
 import { malformed, readName, textOf, type Name } from "./names.ts";
 import { CLASS_IN, QUESTION_OFFSET, RECORD_TYPES, type ResourceRecord } from "./records.ts";
 import type { Recursion } from "./settings.ts";
-import { createRandomInt, shuffled, type RandomInt } from "./shuffle.ts";
+import { createRandomInt, shuffledInSteps, type RandomInt } from "./shuffle.ts";
 import { UDP_PLAIN_MAX_BYTES, type Transport } from "./truncate.ts";
 
 /** The largest number of queries that wait for recursors. Each can use a socket. */
@@ -178,7 +179,7 @@ export class Recursors implements Disposable {
   }
 
   #orderRecursors({ recursors, isRandom }: Recursion): readonly IpAddress[] {
-    return isRandom ? shuffled(recursors, this.#randomInt) : recursors;
+    return isRandom ? runSteps(shuffledInSteps(recursors, this.#randomInt)) : recursors;
   }
 
   async #exchange(

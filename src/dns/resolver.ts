@@ -203,10 +203,10 @@ function soaPointers(question: Name, { soa }: Zone): string {
 }
 
 /**
- * A reply without answers is only noted as "no-data", because its SOA record changes each second. A
+ * Of a reply without answers, only the code is kept, because its SOA record changes each second. A
  * question whose reply could not be reused has the entry undefined.
  */
-type CacheEntry = CompiledReply | "no-data" | undefined;
+type CacheEntry = CompiledReply | "NXDOMAIN" | "NOERROR" | undefined;
 
 export class Resolver {
   readonly #delegate: Delegate;
@@ -293,7 +293,7 @@ export class Resolver {
       // The settings can change while a query waits.
       cached = value && this.#cacheSettings === settings ? this.#cache.get(value) : undefined;
       const known = cached?.get(question.cacheKey);
-      if (known === "no-data") return this.#compileNegative("NOERROR", question, settings);
+      if (typeof known === "string") return this.#compileNegative(known, question, settings);
       if (known !== undefined) return known;
       const scan = instances && this.#scans.endOf(instances);
       if (scan === undefined) break;
@@ -310,9 +310,7 @@ export class Resolver {
     const isCached = value !== undefined && this.#cacheSettings === settings;
     if (isNegative(built.reply)) {
       const rcode = built.reply.rcode === "NXDOMAIN" ? "NXDOMAIN" : "NOERROR";
-      if (isCached && built.reusable && rcode === "NOERROR") {
-        this.#addToCache(value, question.cacheKey, "no-data");
-      }
+      if (isCached && built.reusable) this.#addToCache(value, question.cacheKey, rcode);
       return this.#compileNegative(rcode, question, settings);
     }
 

@@ -2,6 +2,7 @@
  * Random order of answers. A query can need hundreds of random numbers, so a fast generator creates
  * them. It is seeded once from the platform, which keeps simulations reproducible.
  */
+import { mapInSteps, type Steps } from "../collections/index.ts";
 import type { Random } from "../platform/index.ts";
 
 /** Returns a uniformly distributed integer from 0 to `bound - 1`. `bound` is 1 to 2^31. */
@@ -44,7 +45,7 @@ export function shuffleStep(order: Uint32Array, i: number, randomInt: RandomInt)
 }
 
 /** Returns the items in random order. */
-export function shuffled<T>(items: readonly T[], randomInt: RandomInt): T[] {
+export function shuffledInSteps<T>(items: readonly T[], randomInt: RandomInt): Steps<T[]> {
   const order = new Uint32Array(items.length).map((_, i) => i);
-  return items.map((_, i) => items[shuffleStep(order, i, randomInt)] as T);
+  return mapInSteps(items, (_, i) => items[shuffleStep(order, i, randomInt)] as T);
 }

@@ -130,10 +130,9 @@ interface Nesting {
   readonly isRepeated?: boolean;
 }
 
-interface ReplyContext {
+interface ReplyContext extends LookupContext {
   readonly zone: Zone;
   readonly delegate: Delegate;
-  readonly resolveName: ResolveName;
   /** Maximum number of SRV records in the reply. */
   readonly answerMax: number;
   readonly isRepeated: boolean;
@@ -216,6 +215,8 @@ export class Resolver {
   readonly #report: (error: unknown) => void;
   readonly #waitForStart: ResolverOptions["waitForStart"];
   readonly #scans: LongScans;
+  /** The scans for the targets of aliases. They cache no reply, so no query waits for them. */
+  readonly #nestedScans: LongScans;
   readonly #memory: MemoryBudget;
   readonly #reverse = new ReverseLookup();
   readonly #datacenters: KnownDatacenters;
@@ -255,7 +256,9 @@ export class Resolver {
     this.#recursors = recursors;
     this.#report = report;
     this.#waitForStart = waitForStart;
-    this.#scans = new LongScans(() => waitForStart?.("large services"));
+    const pause = () => waitForStart?.("large services");
+    this.#scans = new LongScans(pause);
+    this.#nestedScans = new LongScans(pause);
     this.#datacenters = new KnownDatacenters({ delegate, clock, report });
   }
 
@@ -437,6 +440,8 @@ export class Resolver {
         zone,
         delegate,
         resolveName,
+        randomInt: this.#randomInt,
+        scans: nesting.level === 0 ? this.#scans : this.#nestedScans,
         answerMax,
         isRepeated,
       });
@@ -449,8 +454,9 @@ export class Resolver {
     parsed: ParsedQuestion,
     result: CatalogResult,
     settings: DnsSettings,
-    { zone, delegate, resolveName, answerMax, isRepeated }: ReplyContext,
+    context: ReplyContext,
   ): Promise<BuiltReply> {
+    const { zone, delegate, resolveName, answerMax, isRepeated } = context;
     const { name, type, lookup } = parsed;
     const { config } = settings;
     const resolvedRecordsMax = parsed.hasEdns ? Infinity : RESOLVED_RECORDS_PLAIN_MAX;
@@ -463,7 +469,7 @@ export class Resolver {
         const { service, port, datacenter } = lookup;
         const asked = { name, type, service, port, datacenter };
         const question = { ...asked, zone, config, resolvedRecordsMax, answerMax, isRepeated };
-        return serviceReply(nodes, question, this.#lookupContext(resolveName));
+        return serviceReply(nodes, question, context);
       }
       case "virtual": {
         const address = result.kind === "virtual" ? result.address : "";
@@ -481,7 +487,7 @@ export class Resolver {
         // A prepared query runs for each question, because its result can differ.
         const { port } = lookup;
         const question = { zone, config, name, type, port, resolvedRecordsMax, answerMax };
-        return uncached(await queryReply(found, question, this.#lookupContext(resolveName)));
+        return uncached(await queryReply(found, question, context));
       }
       case "address":
         return uncached(addressReply(lookup.address, parsed, config));
@@ -503,10 +509,8 @@ export class Resolver {
       }
       case "empty-non-terminal": {
         const { datacenter } = lookup;
-        const exists =
-          datacenter === "" ||
-          datacenter === config.datacenter ||
-          (await this.#datacenters.has(datacenter));
+        const isOwn = datacenter === "" || datacenter === config.datacenter;
+        const exists = isOwn || (await this.#datacenters.has(datacenter));
         return uncached(negativeReply(exists ? "NOERROR" : "NXDOMAIN", zone));
       }
       case "nxdomain":
@@ -518,10 +522,6 @@ export class Resolver {
       default:
         return unreachable(lookup);
     }
-  }
-
-  #lookupContext(resolveName: ResolveName): LookupContext {
-    return { resolveName, randomInt: this.#randomInt, scans: this.#scans };
   }
 
   /** Returns the instances of the `consul` service, or none if the catalog cannot be read. */
